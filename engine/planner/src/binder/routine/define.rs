@@ -4,6 +4,7 @@ use super::super::Binder;
 use super::super::scope::{ident, name_parts, name_span};
 use super::choose::typed;
 use crate::binder::ddl::drop::dropping;
+use crate::binder::expr::functions;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::routine::{
     Language, Mode, Parameter, Polymorphic, Routine, Shape, TRIGGER, own_types, polymorphic,
@@ -253,6 +254,9 @@ impl Binder<'_> {
         let (bare, span) = (name_parts(&name.name)?.join("."), name_span(&name.name));
         let noun = if name.kind == "routine" { "function" } else { name.kind };
         let is_of_kind = |routine: &Arc<Routine>| ["routine", routine.noun(), routine.kind()].contains(&name.kind);
+        if !found.iter().any(|routine| types.as_ref().is_none_or(|types| routine.input_types() == *types)) {
+            self.refuse_function_of_extension(name, types.as_deref())?;
+        }
         let Some(types) = types else {
             found.retain(is_of_kind);
             return match found.as_slice() {
@@ -276,6 +280,34 @@ impl Binder<'_> {
             Some(routine) if is_of_kind(routine) => Ok(routine.clone()),
             Some(_) => self.fail(SqlState::WRONG_OBJECT_TYPE, format!("{shown} is not {}", with_article(noun)), span),
             None => self.fail(SqlState::UNDEFINED_FUNCTION, format!("{noun} {shown} does not exist"), span),
+        }
+    }
+
+    /// Fails if a statement about routines names a function of an extension, which has no OID for rights or comments.
+    fn refuse_function_of_extension(&self, name: &RoutineName, types: Option<&[u32]>) -> Result<()> {
+        let (schema, bare) = self.qualified(&name.name)?;
+        let is_function = matches!(name.kind, "function" | "routine") && system::functions_named(&bare).is_empty();
+        let (catalog, path) = (self.context.catalog, self.context.path);
+        let is_in_sight = |declared: &&str| match &schema {
+            Some(schema) => catalog.schema_named(path.database, schema).is_some(),
+            None => {
+                declared.split_once('.').is_some_and(|(extension, _)| catalog.qualifier(path, extension).is_empty())
+            }
+        };
+        let declared = self.extension_function(schema.as_deref(), &bare).filter(|it| is_function && is_in_sight(it));
+        let takes = |oids: &[u32]| {
+            let types: Vec<Type> = oids.iter().filter_map(|oid| catalog.type_by_oid(*oid, -1)).collect();
+            let choice = declared.and_then(functions::scalar).and_then(|found| functions::choose(found, &types));
+            let is_same = |(own, oid): (&Option<Type>, &u32)| own.as_ref().is_none_or(|own| own.oid() == *oid);
+            choice.is_some_and(|choice| choice.args.iter().zip(oids).all(is_same))
+        };
+        match declared.filter(|_| types.is_none_or(takes)).and_then(|declared| declared.split_once('.')) {
+            Some((extension, _)) => {
+                let message = format!("function {bare} is part of extension \"{extension}\", and cannot be changed");
+                let hint = "Every role with USAGE on the extension's schema may call it. DROP EXTENSION removes it.";
+                Err(self.at(Error::unsupported(message, hint), name_span(&name.name)))
+            }
+            None => Ok(()),
         }
     }
 
