@@ -230,3 +230,26 @@ INSERT 0 1
 to_regclass | count | count
 NULL | 0 | 0
 SELECT 1
+
+-- A body that is shown off the extensions' path names their schema, keeps its precedence, and can be read again.
+CREATE SCHEMA bodies; SET search_path = public, tools;
+CREATE FUNCTION bodies.alike(a text, b citext) RETURNS text RETURN concat((a || 'x') % 'wordx', b != 'WORD', 1 - similarity(a, a) + (a <-> CAST(a AS text)) * 2)
+----
+
+-- differs: the body is shown as it was written
+SET search_path = ''; SELECT pg_get_function_sqlbody('bodies.alike'::regproc)
+----
+
+DO $$BEGIN EXECUTE pg_get_functiondef('bodies.alike'::regproc); END$$; SET search_path = public, tools; SELECT bodies.alike('word', 'word')
+----
+
+-- differs: the functions of extensions have no rights of their own
+REVOKE EXECUTE ON FUNCTION similarity(text, text) FROM PUBLIC
+----
+
+-- differs: the functions of extensions have no comments
+COMMENT ON FUNCTION similarity IS 'near'
+----
+
+DROP FUNCTION IF EXISTS similarity(date, date)
+----

@@ -16,12 +16,14 @@
 //!   print.rs     writes a tree as text                  layout.rs      the line breaks of a query
 //!   view.rs      a view's query under current names     query.rs       SELECT and set operations
 //!   from.rs      the FROM clause                        in_query.rs    subqueries, aggregates and windows
+//!   members.rs   the schemas of extensions in a statement that is shown as it was written
 //! ```
 
 mod cast;
 mod from;
 mod in_query;
 mod layout;
+pub(super) mod members;
 mod parts;
 mod print;
 mod quantified;

@@ -11,6 +11,7 @@
 //! Invariant: CREATE VIEW on the text, without a list of columns, makes the same view, and that view shows the same
 //! text.
 
+use super::members::with_schemas;
 use crate::binder::query::column_name::name_of;
 use crate::binder::scope::ident;
 use crate::binder::view::{with_query, with_room};
@@ -42,7 +43,8 @@ pub fn view_text(
             (binder.laid_out(&sql, pretty), binder.views.most_room)
         })
     });
-    Some(format!("{};", laid_out.ok().flatten().unwrap_or_else(|| format!(" {sql}"))))
+    let as_written = || with_schemas(context, &|binder| with_query(&sql, |tree, _| binder.subquery(tree).map(drop)));
+    Some(format!("{};", laid_out.ok().flatten().unwrap_or_else(|| format!(" {}", as_written()))))
 }
 
 impl Binder<'_> {

@@ -121,6 +121,7 @@ impl Binder<'_> {
         let Some(choice) = choice else { return Ok(None) };
         self.need_function(name, &choice.args);
         self.note_built_in(&choice);
+        self.note_member_call(name, span);
         *args = self.cast_args(&choice, std::mem::take(args), span)?;
         self.collate_search(name, args, span)?;
         if let Some(setting) = choice.function.setting() {

@@ -333,6 +333,9 @@ impl Binder<'_> {
         let Some((targets, ty)) = function.typing(&types) else {
             return Err(self.no_function(function.name(), &types, call.span));
         };
+        if matches!(call.name.as_str(), "avg" | "sum") && ty.vector_precision().is_some() {
+            self.note_member_call(&format!("vector.{}", call.name), call.span);
+        }
         let mut cast = Vec::with_capacity(args.len());
         for (arg, target) in args.into_iter().zip(&targets) {
             cast.push(self.coerce(arg, target, CastKind::Implicit, call.span)?);

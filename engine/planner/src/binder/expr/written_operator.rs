@@ -23,8 +23,12 @@ impl Binder<'_> {
         if *op == B::Overlaps {
             return self.overlaps(left, right, span);
         }
+        let trees = [left, right];
         let (left, bound) = (self.expr(left)?, self.expr(right)?);
         let left = self.operand_in_schema(op, left, (bound.ty(), Some(right)), span)?;
+        if self.notes_members() {
+            return self.noted_operator(op, trees, left, bound, span);
+        }
         self.apply_operator(op, left, bound, span)
     }
 
@@ -80,7 +84,7 @@ impl Binder<'_> {
         Ok(if and { Expr::And(parts) } else { Expr::Or(parts) })
     }
 
-    pub(super) fn apply_operator(&mut self, op: &B, left: Expr, right: Expr, span: Span) -> Result<Expr> {
+    pub(in crate::binder) fn apply_operator(&mut self, op: &B, left: Expr, right: Expr, span: Span) -> Result<Expr> {
         if let Some(op) = compare_op(op) {
             return self.compare(op, left, right, span);
         }

@@ -4,6 +4,7 @@
 //! bound on `Routine::home_path`. If that fails, it is bound on the caller's path, or for SECURITY DEFINER on
 //! `Routine::trusted_path`.
 
+use super::super::deparse::members::with_schemas;
 use super::super::stored::Names;
 use super::super::{BindContext, view};
 use super::choose::typed;
@@ -36,7 +37,6 @@ fn resolve_statements(routine: &Routine, context: BindContext<'_>, is_in_use: bo
     let call = typed(context.catalog, &routine, &[Type::Unknown, Type::Unknown])?;
     let (code, mut kept) = (call.code(context.catalog)?, Vec::new());
     let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();
-    let parse = |text: &str| parser::parse(text).map(|mut all| all.pop().unwrap_or_else(Statement::nothing));
     for sql in &code.sql {
         let statement = parse(&sql.text)?;
         let creates =
@@ -60,6 +60,10 @@ fn resolve_statements(routine: &Routine, context: BindContext<'_>, is_in_use: bo
     Ok(kept)
 }
 
+fn parse(text: &str) -> Result<Statement> {
+    parser::parse(text).map(|mut all| all.pop().unwrap_or_else(Statement::nothing))
+}
+
 /// The statements of a standard body without name references, resolved for its owner on its home path.
 pub(in crate::binder) fn statements_at_home(catalog: &CatalogView, routine: &Routine) -> Option<Vec<Stored>> {
     let path = routine.home_path(catalog)?;
@@ -73,10 +77,29 @@ pub fn body_text(catalog: &CatalogView, path: &SearchPath, routine: &Routine) ->
     let at_home = statements_at_home(catalog, routine);
     let statements = at_home.as_ref().unwrap_or(&routine.statements);
     let is_return = routine.body.get(.."return".len()).is_some_and(|word| word.eq_ignore_ascii_case("return"));
-    let shown = |statement: &Stored| view::statement_text(catalog, path, routine, statement, is_return);
-    match statements.as_slice() {
+    let texts = statements.iter().map(|statement| view::statement_text(catalog, path, routine, statement, is_return));
+    let mut texts: Vec<String> = texts.collect();
+    // A body that no longer binds is still shown.
+    let _ = name_extensions(catalog, path, routine, &mut texts);
+    match texts.as_slice() {
         [] => routine.body.clone(),
-        [only] if is_return => format!("RETURN{}", shown(only).get("SELECT".len()..).unwrap_or_default()),
-        all => format!("BEGIN ATOMIC\n{}END", all.iter().map(|it| format!(" {};\n", shown(it))).collect::<String>()),
+        [only] if is_return => format!("RETURN{}", only.get("SELECT".len()..).unwrap_or_default()),
+        all => format!("BEGIN ATOMIC\n{}END", all.iter().map(|it| format!(" {it};\n")).collect::<String>()),
     }
+}
+
+/// Adds the schemas of the extensions that `path` lacks to the statements of a standard body.
+fn name_extensions(catalog: &CatalogView, path: &SearchPath, routine: &Routine, texts: &mut [String]) -> Result<()> {
+    let routine = Arc::new(Routine { statements: Vec::new(), ..routine.clone() });
+    let call = typed(catalog, &routine, &[Type::Unknown, Type::Unknown])?;
+    let (code, types) = (call.code(catalog)?, Vec::from_iter(call.given_types().into_iter().map(Some)));
+    for (text, sql) in texts.iter_mut().zip(&code.sql) {
+        let (written, variables) = (std::mem::take(text), Variables::new(&code, sql.scope, &[]));
+        let context = BindContext { catalog, path, sql: &written, parameters: &types, literals: false, actor: None };
+        *text = with_schemas(context, &|binder| {
+            binder.variables = Some(&variables);
+            binder.statement(&parse(&written)?).map(drop)
+        });
+    }
+    Ok(())
 }

@@ -64,6 +64,8 @@ pub(in crate::binder) struct Notes {
     positional: BTreeSet<(u32, ColumnId)>,
     /// All other names.
     pub(in crate::binder) named: Vec<(Span, Name)>,
+    /// While a text is bound to be shown: the edits that give the members of extensions their schemas, by the places of those.
+    pub(in crate::binder) members: Option<BTreeMap<usize, Edits>>,
     /// Types whose names are keywords of other dialects, which sqlparser gives no span.
     keyword_types: BTreeMap<String, u32>,
     strings: Vec<StringNote>,

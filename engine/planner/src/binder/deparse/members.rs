@@ -1,0 +1,150 @@
+//! The functions and operators of extensions in a statement that is shown as it was written. Where the search path lacks an
+//! extension's schema, as that of a dump does, PostgreSQL finds them only with it.
+//!
+//! ```text
+//!   kept                 shown
+//!   similarity(a, b)     public.similarity(a, b)
+//!   u + v <-> w          ((((u) OPERATOR(public.+) (v))) OPERATOR(public.<->) (w))
+//! ```
+//! All operators with a schema have one precedence, hence the parentheses. The text is bound to learn which names are meant.
+
+use crate::binder::expr::operator::comparison_type;
+use crate::binder::expr::operator_schema::{comparison_extension, is_of_citext};
+use crate::binder::stored::Names;
+use crate::binder::view::with_room;
+use crate::binder::{BindContext, Binder};
+use crate::catalog::Stored;
+use crate::catalog::spelling::Edits;
+use crate::parser::{Outline, bytes_of, parse_expr, room_of};
+use crate::plan::Expr;
+use quorate_types::error::Result;
+use quorate_types::{Type, meter};
+use sqlparser::ast::{self, BinaryOperator, Spanned};
+use sqlparser::tokenizer::Span;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The most keywords, types and parentheses that are looked for before and behind the span of an operand, which leaves them out.
+const MOST_OUTSIDE: usize = 32;
+
+/// The text of `context` with those schemas; unchanged if `bind` fails on it.
+pub(in crate::binder) fn with_schemas<'a>(
+    context: BindContext<'a>,
+    bind: &dyn Fn(&mut Binder<'a>) -> Result<()>,
+) -> String {
+    let BindContext { catalog, path, sql, .. } = context;
+    if catalog.extensions(path.database).all(|it| catalog.qualifier(path, &it.name).is_empty()) {
+        return sql.to_owned();
+    }
+    let notes = meter::run(|| {
+        with_room(context, room_of(sql).max(catalog.room()), |mut binder| {
+            (binder.views.only_defines, binder.reads_as_stored) = (true, true);
+            let notes = binder.noted(Names::Path, &mut |binder| {
+                binder.note(|notes| notes.members = Some(BTreeMap::new()));
+                bind(binder)
+            });
+            (notes, binder.views.most_room)
+        })
+    });
+    let members = notes.ok().and_then(|notes| notes.members).unwrap_or_default();
+    let mut edits: Edits = members.into_values().flatten().collect();
+    edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+    Stored::bare(sql).edited(edits).written().to_owned()
+}
+
+impl Binder<'_> {
+    /// Whether a text is being bound by [`with_schemas`].
+    pub(in crate::binder) fn notes_members(&self) -> bool {
+        self.notes.borrow().as_ref().is_some_and(|notes| notes.members.is_some())
+    }
+
+    /// Notes a call of the function that is declared as `extension.name`, if `span` is that bare name.
+    pub(in crate::binder) fn note_member_call(&self, declared: &str, span: Span) {
+        if !self.notes_members() {
+            return;
+        }
+        let Some((extension, name)) = declared.split_once('.') else { return };
+        self.note_member(extension, |outline, schema| {
+            let at = outline.at_byte(bytes_of(span)?.start);
+            let is_call = outline.name(at)? == name && outline.is(at + 1, "(");
+            is_call.then(|| vec![(outline.bytes(at..at + 1), format!("{schema}{}", outline.piece(at)))])
+        });
+    }
+
+    /// Applies an operator to the bound forms of two trees, and notes it if it is an extension's.
+    pub(in crate::binder) fn noted_operator(
+        &mut self,
+        op: &BinaryOperator,
+        trees: [&ast::Expr; 2],
+        left: Expr,
+        right: Expr,
+        span: Span,
+    ) -> Result<Expr> {
+        let symbol = match op {
+            BinaryOperator::PGCustomBinaryOperator(parts) => parts.last().cloned().unwrap_or_default(),
+            other => other.to_string(),
+        };
+        let compared = comparing_extension(&symbol, left.ty(), right.ty());
+        let bound = self.apply_operator(op, left, right, span)?;
+        let called = match &bound {
+            Expr::Call { function, .. } => function.name().split_once('.').map(|(extension, _)| extension),
+            _ => None,
+        };
+        if let Some(extension) = compared.or(called) {
+            self.note_member(extension, |outline, schema| {
+                let [left, right] = operands(outline, &symbol, trees)?;
+                Some(vec![
+                    (left.end..right.start, format!(") OPERATOR({schema}{symbol}) (")),
+                    (left.start..left.start, "((".to_owned()),
+                    (right.end..right.end, "))".to_owned()),
+                ])
+            });
+        }
+        Ok(bound)
+    }
+
+    /// Notes the edits for a member of an extension that the path does not find. The first of them replaces the member's name.
+    fn note_member(&self, extension: &str, edits: impl FnOnce(&Outline<'_>, &str) -> Option<Edits>) {
+        let schema = self.context.catalog.qualifier(self.context.path, extension);
+        if schema.is_empty() {
+            return;
+        }
+        meter::step(self.context.sql.len() / 16);
+        let Some(edits) = edits(&Outline::of(self.context.sql), &schema) else { return };
+        let place = edits.first().map_or(0, |(bytes, _)| bytes.start);
+        self.note(|notes| drop(notes.members.get_or_insert_default().insert(place, edits)));
+    }
+}
+
+/// The extension that has this comparison or pattern match.
+fn comparing_extension(symbol: &str, left: &Type, right: &Type) -> Option<&'static str> {
+    match symbol {
+        _ if is_of_citext(symbol, left, right) => Some("citext"),
+        "=" | "<>" | "<" | "<=" | ">" | ">=" => comparison_extension(&comparison_type(left, right)?),
+        _ => None,
+    }
+}
+
+/// The bytes of the two operands; `None` if the operator has a schema already. An operand is the shortest text beside the symbol
+/// that parses to its tree.
+fn operands(outline: &Outline<'_>, symbol: &str, [left, right]: [&ast::Expr; 2]) -> Option<[Range<usize>; 2]> {
+    let (of_left, of_right) = (bytes_of(left.span())?, bytes_of(right.span())?);
+    let is_symbol = |at: &usize| {
+        let rest = &outline.text[outline.pieces[*at].bytes.start..];
+        rest.starts_with(symbol) || symbol == "<>" && rest.starts_with("!=")
+    };
+    let between = outline.at_byte(of_left.end)..outline.at_byte(of_right.start);
+    let at = between.filter(is_symbol).min_by_key(|at| outline.pieces[*at].depth)?;
+    let (start, depth) = (outline.pieces[at].bytes.start, outline.pieces[at].depth);
+    let is_level = |place: &usize| outline.pieces[*place].depth == depth;
+    let is_text_of = |tree: &ast::Expr, bytes: &Range<usize>| {
+        meter::step(bytes.len() / 4);
+        outline.text.get(bytes.clone()).is_some_and(|text| parse_expr(text).is_ok_and(|parsed| parsed == *tree))
+    };
+    let firsts = (0..=outline.at_byte(of_left.start)).rev().filter(is_level).take(MOST_OUTSIDE);
+    let lasts = (outline.at_byte(of_right.end) - 1..outline.pieces.len()).filter(is_level).take(MOST_OUTSIDE);
+    let behind = Some(outline.at_byte(start + symbol.len())).filter(|behind| *behind < outline.pieces.len())?;
+    let left = firsts.map(|first| outline.bytes(first..at)).find(|bytes| is_text_of(left, bytes))?;
+    let right = lasts.map(|last| outline.bytes(behind..last + 1)).find(|bytes| is_text_of(right, bytes))?;
+    Some([left, right])
+}
