@@ -1,9 +1,13 @@
 #!/bin/bash
 # Vector search beside pgvector, on the embeddings of WordNet's 117,000 glosses. All processes share this machine.
 #
-#   PGBIN=FOLDER [QUORATE=PATH] [VECTOR_CACHE=target/vectors] [ROWS=all] [QUERIES=20] benches/vectors.sh [PART...]
+#   PGBIN=FOLDER [QUORATE=PATH] [VECTOR_CACHE=target/vectors] [ROWS=all] [QUERIES=300] benches/vectors.sh [PART...]
 #
 #   exact    the ten nearest rows without an index, by each distance of vector and by one of halfvec
+#   build    CREATE INDEX; then recall against time, without a filter and with one that keeps 1 %
+#   fill     loads a table that has the index, and searches it; pgvector needs about 8 minutes for it
+#   sorted   Quorate's recall after such a load in an order by topic
+#   replace  Quorate's recall after half of the rows were replaced by those of other topics
 #
 # PGBIN holds a PostgreSQL with pgvector, which the user postgres may read:
 #   micromamba create -p /var/tmp/pgvector -c conda-forge postgresql=18 pgvector; export PGBIN=/var/tmp/pgvector/bin

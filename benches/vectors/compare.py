@@ -1,37 +1,25 @@
 """Searches the same vectors with pgvector and with Quorate; benches/vectors.sh starts both.
 
 The queries are glosses that the table does not hold. They are sent in binary to a prepared statement, by one client. A time is the
-median of five turns, which the systems take alternately after one that warms up. Every answer is checked against NumPy's.
+median of several turns, which the systems take alternately after one that warms up. Every answer is checked against NumPy's.
 
-PostgreSQL is set up for its best: the vectors lie inline in a frozen table that fits its buffers, and JIT is off. It runs once with
-one process, and once with as many as there are cores. The ratios are to the better of the two, for elapsed and for CPU time each.
+PostgreSQL is set up for its best: the vectors lie inline in a frozen table that fits its buffers, and JIT is off. An exact scan runs
+once with one process, and once with as many as there are cores. The ratios are to the better of the two, for elapsed and for CPU time
+each. indexed.py has the parts with an index.
 """
 
 import argparse
-import os
 from pathlib import Path
-from statistics import median
-from typing import NamedTuple
 
+import indexed
 import numpy as np
 from data import binary, distances, split
-from servers import Pgvector, Server, Took
+from servers import HELPERS, NEAREST, Bench, Pgvector, Server, Took, medians
 
-NEAREST = 10
 TURNS = 5
+EXACT_QUERIES = 20
 # Sums in single precision may swap rows whose distances differ by less.
 ROUNDING = 1e-6
-
-
-class Bench(NamedTuple):
-    pgvector: Pgvector
-    quorate: Server
-    rows: np.ndarray
-    queries: np.ndarray
-
-
-def medians(turns: list[Took]) -> Took:
-    return Took(median(turn.elapsed for turn in turns), median(turn.cpu for turn in turns))
 
 
 def check_exact(name: str, found: list[list[int]], true: np.ndarray) -> None:
@@ -42,26 +30,25 @@ def check_exact(name: str, found: list[list[int]], true: np.ndarray) -> None:
 
 def scan(bench: Bench, kind: str, operator: str) -> None:
     statement = f"SELECT id FROM items ORDER BY embedding {operator} $1::{kind} LIMIT {NEAREST}"
-    queries = [binary(query, kind) for query in bench.queries]
-    true = distances(bench.rows, bench.queries, kind, operator)
+    queries = [binary(query, kind) for query in bench.queries[:EXACT_QUERIES]]
+    true = distances(bench.rows, bench.queries[:EXACT_QUERIES], kind, operator)
 
     def turn(server: Server, workers: int = 0) -> Took:
         if isinstance(server, Pgvector):
             server.use_workers(workers)
         found, took = server.search(statement, queries)
-        check_exact("pgvector" if server is bench.pgvector else "Quorate", found, true)
+        check_exact(server.name, found, true)
         return took
 
-    workers = len(os.sched_getaffinity(0)) - 1
-    turns = [(turn(bench.pgvector), turn(bench.pgvector, workers), turn(bench.quorate)) for _ in range(1 + TURNS)]
+    turns = [(turn(bench.pgvector), turn(bench.pgvector, HELPERS), turn(bench.quorate)) for _ in range(1 + TURNS)]
     alone, parallel, ours = (medians(list(each)) for each in zip(*turns[1:], strict=True))
-    times = (f"{took.elapsed * 1e3:.1f}; {took.cpu * 1e3:.1f}" for took in (alone, parallel, ours))
+    times = (took.shown(1e3, 1) for took in (alone, parallel, ours))
     ratios = f"{ours.elapsed / min(alone.elapsed, parallel.elapsed):.2f}; {ours.cpu / min(alone.cpu, parallel.cpu):.2f}"
     print(f"| `{kind} {operator}` |", " | ".join([*times, ratios]), "|", flush=True)
 
 
 def exact(bench: Bench) -> None:
-    print("| exact scan, ms: elapsed; CPU | pgvector, one process | pgvector, parallel | Quorate | ratio |\n|---|---|---|---|---|")
+    indexed.head("exact scan, ms: elapsed; CPU", "pgvector, one process", "pgvector, parallel", "Quorate", "ratio")
     for kind, operators in ("vector", ["<->", "<#>", "<=>"]), ("halfvec", ["<=>"]):
         for server in bench.pgvector, bench.quorate:
             server.create(kind, bench.rows.shape[1])
@@ -71,7 +58,7 @@ def exact(bench: Bench) -> None:
             scan(bench, kind, operator)
 
 
-PARTS = {"exact": exact}
+PARTS = {"exact": exact, "build": indexed.build, "fill": indexed.fill, "sorted": indexed.load_sorted, "replace": indexed.replace}
 
 
 def main() -> None:
@@ -81,7 +68,7 @@ def main() -> None:
     for system in "--pgvector", "--quorate":
         parser.add_argument(system, nargs=2, metavar=("URL", "PID"), required=True)
     parser.add_argument("--rows", type=int, help="all by default")
-    parser.add_argument("--queries", type=int, default=20)
+    parser.add_argument("--queries", type=int, default=300)
     options = parser.parse_args()
     if unknown := set(options.parts) - set(PARTS):
         parser.error(f"unknown part {min(unknown)}")

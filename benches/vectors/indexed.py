@@ -1,0 +1,171 @@
+"""The parts with an index. Both systems get the same statements, with the default options of hnsw, and are made to use the index.
+
+The effort of a search is raised by hnsw.ef_search. The time at a recall of 0.95 is interpolated between the efforts around it, or is that
+of an effort with a higher recall, if that is less. With the filter pgvector scans iteratively, or it would lose rows.
+"""
+
+from collections.abc import Callable
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+from data import binary, distances
+from servers import HELPERS, NEAREST, Bench, Server, Took, medians
+
+RECALL = 0.95
+EFFORTS = [10, 15, 20, 30, 40, 60, 80, 120, 200, 400]
+DEFAULT_EFFORT = 40
+TURNS = 3
+FILTERED_QUERIES = 100
+CREATE_INDEX = "CREATE INDEX nearest ON items USING hnsw (embedding vector_cosine_ops)"
+# Rows of one transaction, while a table is filled or its rows are replaced.
+BATCH = 1000
+
+
+class Point(NamedTuple):
+    recall: float
+    took: Took
+
+    def __str__(self) -> str:
+        return f"{self.recall:.3f} | {self.took.shown(1e3, 2)}"
+
+
+class Search:
+    """Queries with their true answers. `rows` and `ids` are those that pass the condition."""
+
+    def __init__(self, queries: np.ndarray, rows: np.ndarray, ids: np.ndarray, condition: str = "true") -> None:
+        self.statement = f"SELECT id FROM items WHERE {condition} ORDER BY embedding <=> $1::vector LIMIT {NEAREST}"
+        self.queries, self.ids = [binary(query, "vector") for query in queries], set(ids.tolist())
+        self.true = [set(ids[np.argsort(each)[:NEAREST]].tolist()) for each in distances(rows, queries, "vector", "<=>")]
+
+    def turn(self, server: Server) -> Point:
+        found, took = server.search(self.statement, self.queries)
+        for ids in found:
+            # pgvector may return too few rows, which only lowers its recall.
+            if not self.ids.issuperset(ids) or (server.name == "Quorate" and len(set(ids)) != len(self.true[0])):
+                raise SystemExit(f"{server.name} answers {self.statement} with {ids}")
+        return Point(float(np.mean([len(true.intersection(ids)) / len(true) for true, ids in zip(self.true, found, strict=True)])), took)
+
+    def measure(self, servers: list[Server], *settings: str) -> list[Point]:
+        for server in servers:
+            server.run(*(f"SET {setting}" for setting in settings))
+        turns = [[self.turn(server) for server in servers] for _ in range(1 + TURNS)]
+        return [Point(own[0].recall, medians([point.took for point in own])) for own in zip(*turns[1:], strict=True)]
+
+    def curves(self, title: str, servers: list[Server]) -> list[Took]:
+        """Prints recall against time, and returns each server's time at RECALL."""
+        head(f"{title}: effort", *(f"{server.name}, recall | ms: elapsed; CPU" for server in servers))
+        lines = []
+        for effort in EFFORTS:
+            lines.append(self.measure(servers, "enable_indexscan = on", "enable_seqscan = off", f"hnsw.ef_search = {effort}"))
+            line(f"{effort}, the default" if effort == DEFAULT_EFFORT else effort, *lines[-1])
+            if effort >= DEFAULT_EFFORT and all(point.recall >= 0.99 for point in lines[-1]):
+                break
+        return [at_recall(list(points)) for points in zip(*lines, strict=True)]
+
+
+def at_recall(points: list[Point]) -> Took:
+    """Infinite if no effort reaches RECALL."""
+    times = [point.took for point in points if point.recall >= RECALL]
+    for low, high in pairwise(points):
+        if low.recall < RECALL < high.recall:
+            times.append(Took(*(float(np.interp(RECALL, [low.recall, high.recall], pair)) for pair in zip(low.took, high.took, strict=True))))
+    return min(times, default=Took(np.inf, np.inf))
+
+
+def line(*cells: object) -> None:
+    print("|", " | ".join(map(str, cells)), "|", flush=True)
+
+
+def head(*cells: str) -> None:
+    print()
+    line(*cells)
+    print("|---" * (1 + " | ".join(cells).count("|")) + "|")
+
+
+def ratios(figures: dict[str, list[Took]], unit: str) -> None:
+    head(f"{unit}: elapsed; CPU", "pgvector", "Quorate", "ratio")
+    scale, places = (1e3, 2) if unit == "ms" else (1, 1)
+    for name, (theirs, ours) in figures.items():
+        line(name, theirs.shown(scale, places), ours.shown(scale, places), Took(ours.elapsed / theirs.elapsed, ours.cpu / theirs.cpu).shown(1, 2))
+
+
+def create(bench: Bench, server: Server) -> None:
+    server.create("vector", bench.rows.shape[1])
+    if server is bench.pgvector:
+        bench.pgvector.use_workers(HELPERS)
+        server.run("SET max_parallel_workers_per_gather = 0", "SET hnsw.iterative_scan = off")
+
+
+def time_with_index(server: Server, work: Callable[[], None]) -> Took:
+    """Includes what the work leaves to the index's background task."""
+
+    def whole() -> None:
+        work()
+        server.await_index()
+
+    took = server.time(whole)
+    server.settle()
+    return took
+
+
+def built(bench: Bench, server: Server, rows: np.ndarray) -> Took:
+    create(bench, server)
+    server.load(rows, "vector")
+    server.settle()
+    return time_with_index(server, lambda: server.run(CREATE_INDEX))
+
+
+def filled(bench: Bench, server: Server, rows: np.ndarray) -> Took:
+    def work() -> None:
+        for start in range(0, len(rows), BATCH):
+            server.load(rows[start : start + BATCH], "vector", start)
+
+    create(bench, server)
+    server.run(CREATE_INDEX)
+    return time_with_index(server, work)
+
+
+def by_topic(rows: np.ndarray) -> np.ndarray:
+    """Sorted along their first principal axis, so that the early rows say little of the later ones."""
+    return rows[np.argsort(rows @ np.linalg.eigh(np.cov(rows.T))[1][:, -1])]
+
+
+def build(bench: Bench) -> None:
+    servers, ids = [bench.pgvector, bench.quorate], np.arange(len(bench.rows))
+    ratios({"CREATE INDEX": [built(bench, server, bench.rows) for server in servers]}, "s")
+    figures = {f"search at a recall of {RECALL}": Search(bench.queries, bench.rows, ids).curves("search", servers)}
+    # The filter is independent of the vectors, and no index serves it.
+    filtered = Search(bench.queries[:FILTERED_QUERIES], bench.rows[::100], ids[::100], "id % 100 = 0")
+    bench.pgvector.run("SET hnsw.iterative_scan = relaxed_order", "SET hnsw.scan_mem_multiplier = 8")
+    figures["with a filter that keeps 1 %"] = filtered.curves("with a filter that keeps 1 %", servers)
+    exact = filtered.measure(servers, "enable_indexscan = off", "enable_seqscan = on")
+    ratios({**figures, "with that filter and no index": [point.took for point in exact]}, "ms")
+
+
+def fill(bench: Bench) -> None:
+    servers = [bench.pgvector, bench.quorate]
+    ratios({"filling an indexed table": [filled(bench, server, bench.rows) for server in servers]}, "s")
+    times = Search(bench.queries, bench.rows, np.arange(len(bench.rows))).curves("search after filling", servers)
+    ratios({f"search after filling, at a recall of {RECALL}": times}, "ms")
+
+
+def load_sorted(bench: Bench) -> None:
+    rows = by_topic(bench.rows)
+    took = filled(bench, bench.quorate, rows)
+    Search(bench.queries, rows, np.arange(len(rows))).curves(f"after a sorted load of {took.elapsed:.1f} s", [bench.quorate])
+
+
+def replace(bench: Bench) -> None:
+    """Indexes two thirds of the rows, and replaces the half of them at one end of the axis by the third at its other end."""
+    server, rows, third = bench.quorate, by_topic(bench.rows), len(bench.rows) // 3
+
+    def work() -> None:
+        for start in range(0, third, BATCH):
+            end = min(start + BATCH, third)
+            server.run(f"DELETE FROM items WHERE id >= {start} AND id < {end}")
+            server.load(rows[2 * third + start : 2 * third + end], "vector", 2 * third + start)
+
+    built(bench, server, rows[: 2 * third])
+    took, ids = time_with_index(server, work), np.arange(third, 3 * third)
+    Search(bench.queries, rows[ids], ids).curves(f"after {third} of {2 * third} rows were replaced in {took.elapsed:.1f} s", [server])
