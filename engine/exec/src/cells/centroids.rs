@@ -112,7 +112,9 @@ impl Cache {
     pub async fn at(&self, txn: &mut Transaction, space: &Space, head: &Head, limit: usize) -> Result<Arc<Centroids>> {
         let mut updated = Centroids::default();
         match self.closest(space.id.1, head) {
-            Some(known) if known.is_of(head) || known.next > head.next => return Ok(known),
+            Some(known) if known.is_of(head) || planted("centroids-ahead") && known.next > head.next => {
+                return Ok(known);
+            }
             Some(known) => updated = Centroids::clone(&known).updated(txn, space, head).await?,
             None => {}
         }

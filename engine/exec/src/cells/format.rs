@@ -53,7 +53,7 @@ impl Head {
     }
 }
 
-/// Where the worker has put a row.
+/// The cell and the sketch of a row that the worker has filed.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Home {
     pub cell: u64,

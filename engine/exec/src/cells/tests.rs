@@ -28,7 +28,7 @@ fn tail() -> Vec<u8> {
 
 #[test]
 fn keys_and_values_keep_their_bytes() {
-    let (space, nine) = (space(Metric::L2), [0, 0, 0, 0, 0, 0, 0, 9]);
+    let (space, nine) = (space(Metric::L2), 9_u64.to_be_bytes());
     assert_eq!(space.head_key(), [0xaa, 0]);
     assert_eq!(space.centroid_key(9), [&[0xaa, 1][..], &nine].concat());
     assert_eq!(space.cell_keys(9), [0, 1].map(|half| [&[0xaa, 2][..], &nine, &[half]].concat()));

@@ -29,7 +29,7 @@ const MOST_RESHAPED: usize = 16;
 /// The batches of a build are so much larger: no search waits for them, and each cell is rewritten less often.
 const BUILD_FACTOR: usize = 4;
 
-/// Who runs the worker.
+/// The origin of a run of the worker.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Caller {
     /// The statement that builds the index. It leaves the notes of transactions that began after it.
@@ -82,9 +82,10 @@ async fn batch(
     let head = txn.get(&space.head_key(), Some((LockMode::Update, LockWait::Wait))).await?;
     let Some(space) = &find(txn, space.id, caller).await? else { return Ok(None) };
     let head = space.head(head.as_ref())?;
+    // Tiny cells get tiny batches, so that a small table goes through all states of a large one.
     let factor = if caller == Caller::Build { BUILD_FACTOR } else { 1 };
     let most =
-        (space.key.cell_size.pow(2) / 64).clamp(4, 1_024).min(BATCH_BYTES / Sketch::stored_bytes(space.key.dimensions));
+        (space.key.cell_size.pow(2) / 16).clamp(4, 1_024).min(BATCH_BYTES / Sketch::stored_bytes(space.key.dimensions));
     let mut queue = space.span(Part::Notes);
     queue.start = after.map_or(queue.start, |key| key.to_vec());
     let page = txn.scan(Scan { limit: Some((most * factor) as u64), looks_only: true, ..Scan::all(queue) }).await?;
