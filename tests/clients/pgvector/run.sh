@@ -44,7 +44,7 @@ done
 
 # Embeddings often have elements that become -0 as halves. Quorate stores 0, which the last comparison of a move must accept.
 for server in postgres quorate; do sql "$server" postgres -c 'CREATE DATABASE moved'; done
-sql postgres moved -f "$here/schema.sql" -c "INSERT INTO items (id, v) VALUES (0, '[-0,-1e-30,1]')"
+sql postgres moved -f "$here/schema.sql" -c "INSERT INTO items (id, v, m) VALUES (0, '[-0,-1e-30,1]', ('m', '[-0,1]'))"
 PATH=$pg:$PATH "$quorate" migrate "$(url postgres moved)" "$(url quorate moved)" >"$work/migrate.out" 2>&1
 PATH=$pg:$PATH "$quorate" migrate "$(url postgres moved)" "$(url quorate moved)" --finish >>"$work/migrate.out" 2>&1
 [ "$(sql quorate moved -c 'SELECT h FROM items WHERE id = 0')" = '[0,0,1]' ]

@@ -27,3 +27,5 @@ SELECT id, v <=> '[1,2,3]' AS cosine, (v <#> h) + 1 AS product, v <+> p AS taxi,
 FROM items ORDER BY v <-> '[7,0,0]', id LIMIT 3;
 CREATE FUNCTION closest(q vector) RETURNS int LANGUAGE sql STABLE SET search_path = public, ext
 AS 'SELECT id FROM items ORDER BY v <-> q, id LIMIT 1';
+CREATE FUNCTION nearby(q vector) RETURNS int LANGUAGE sql STABLE
+BEGIN ATOMIC SELECT id FROM items WHERE vector_dims(v) = 3 ORDER BY v + v * q <-> q, id LIMIT 1; END;
