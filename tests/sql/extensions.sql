@@ -251,5 +251,5 @@ REVOKE EXECUTE ON FUNCTION similarity(text, text) FROM PUBLIC
 COMMENT ON FUNCTION similarity IS 'near'
 ----
 
-DROP FUNCTION IF EXISTS similarity(date, date)
+DROP FUNCTION IF EXISTS similarity(date)
 ----
