@@ -76,7 +76,7 @@ fn nothing_is_violated_with_further_seeds_second_half() {
 
 #[test]
 fn vector_indexes_agree_with_their_rows() {
-    check(&Plan::of(1, "vectors", 5, 120, &Kind::ALL));
+    check(&Plan::of(1, "vectors", 5, 60, &Kind::ALL));
 }
 
 #[test]

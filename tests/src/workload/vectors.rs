@@ -52,6 +52,11 @@ impl Workload for Vectors {
 
     async fn step(&self, client: &mut Client) {
         let kind = client.rng.random_range(0..40);
+        if kind == 39 {
+            let (findings, _) = client.single("CHECK TABLE point").await;
+            self.found.lock().extend(failures(&findings.unwrap_or_default()));
+            return;
+        }
         if kind < 10 {
             let sql = if kind < 2 { schema_change(client) } else { change(client) };
             client.single(&sql).await;
@@ -62,13 +67,11 @@ impl Workload for Vectors {
             Ok(()) => match kind {
                 10..24 => write(client).await.map(|()| Vec::new()),
                 24..34 => agreement(client).await,
-                34..39 => plenty(client).await,
-                _ => client.query("CHECK TABLE point").await.map(|findings| failures(&findings)),
+                _ => plenty(client).await,
             },
             Err(error) => Err(error),
         };
-        let damage = done.as_ref().err().filter(|it| it.sqlstate.starts_with("XX") && it.message.contains("point_"));
-        self.found.lock().extend(damage.map(ToString::to_string));
+        self.found.lock().extend(done.as_ref().err().filter(|error| is_wrong(error)).map(ToString::to_string));
         if let (Some(seen), Outcome::Committed) = client.end(done).await {
             self.found.lock().extend(seen);
         }
@@ -88,6 +91,12 @@ impl Workload for Vectors {
         found.extend(failures(&target.connect(0).await?.query("CHECK TABLE point").await?));
         Ok(found)
     }
+}
+
+/// Whether no fault explains an error: the index is damaged, or a statement is refused and so checks nothing.
+fn is_wrong(error: &TargetError) -> bool {
+    let is_of = |class: &str| error.sqlstate.starts_with(class);
+    is_of("XX") && error.message.contains("point_") || ["0A", "22", "42"].into_iter().any(is_of)
 }
 
 fn failures(findings: &[Row]) -> Vec<String> {
