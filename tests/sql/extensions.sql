@@ -235,21 +235,50 @@ SELECT 1
 CREATE SCHEMA bodies; SET search_path = public, tools;
 CREATE FUNCTION bodies.alike(a text, b citext) RETURNS text RETURN concat((a || 'x') % 'wordx', b != 'WORD', 1 - similarity(a, a) + (a <-> CAST(a AS text)) * 2)
 ----
+CREATE SCHEMA
+SET
+CREATE FUNCTION
 
 -- differs: the body is shown as it was written
 SET search_path = ''; SELECT pg_get_function_sqlbody('bodies.alike'::regproc)
 ----
+SET
+pg_get_function_sqlbody
+RETURN concat((((a || 'x')) OPERATOR(tools.%) ('wordx')), ((b) OPERATOR(public.<>) ('WORD')), 1 - tools.similarity(a, a) + (((a) OPERATOR(tools.<->) (CAST(a AS text)))) * 2)
+SELECT 1
+---- PostgreSQL
+SET
+pg_get_function_sqlbody  [25]
+RETURN concat(((a || 'x'::text) OPERATOR(tools.%) 'wordx'::text), (b OPERATOR(public.<>) 'WORD'::public.citext), (((1)::double precision - tools.similarity(a, a)) + ((a OPERATOR(tools.<->) a) * (2)::double precision)))
+SELECT 1
 
 DO $$BEGIN EXECUTE pg_get_functiondef('bodies.alike'::regproc); END$$; SET search_path = public, tools; SELECT bodies.alike('word', 'word')
 ----
+DO
+SET
+alike
+tf0
+SELECT 1
 
 -- differs: the functions of extensions have no rights of their own
 REVOKE EXECUTE ON FUNCTION similarity(text, text) FROM PUBLIC
 ----
+ERROR 0A000: function similarity is part of extension "pg_trgm", and cannot be changed
+POSITION: 28
+HINT: Every role with USAGE on the extension's schema may call it. DROP EXTENSION removes it.
+---- PostgreSQL
+REVOKE
 
 -- differs: the functions of extensions have no comments
 COMMENT ON FUNCTION similarity IS 'near'
 ----
+ERROR 0A000: function similarity is part of extension "pg_trgm", and cannot be changed
+POSITION: 21
+HINT: Every role with USAGE on the extension's schema may call it. DROP EXTENSION removes it.
+---- PostgreSQL
+COMMENT
 
 DROP FUNCTION IF EXISTS similarity(date)
 ----
+NOTICE: function similarity(date) does not exist, skipping
+DROP FUNCTION

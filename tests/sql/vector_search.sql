@@ -7,28 +7,65 @@ CREATE TABLE item (id int PRIMARY KEY, kind int, note text, v vector(3));
 INSERT INTO item SELECT i, i % 20, 'n' || i % 7, ARRAY[i * 37 % 101, i * 53 % 103 - 50, i * 71 % 107] FROM generate_series(1, 200) i;
 INSERT INTO item VALUES (201, 1, NULL, NULL), (202, 1, NULL, '[0,0,0]')
 ----
+CREATE EXTENSION
+CREATE TABLE
+INSERT 0 20
+CREATE TABLE
+INSERT 0 200
+INSERT 0 2
 
 CREATE INDEX item_l2 ON item USING hnsw (v vector_l2_ops) WITH (cell_size = 32)
 ----
+CREATE INDEX
 
 CREATE INDEX item_cosine ON item USING ivfflat (v vector_cosine_ops) WITH (cell_size = 32)
 ----
+CREATE INDEX
 
 -- The settings of pgvector are checked.
 SELECT name, setting, min_val, max_val, enumvals FROM pg_settings WHERE name ~ '^(hnsw|ivfflat)\.' ORDER BY 1
 ----
+name | setting | min_val | max_val | enumvals
+hnsw.ef_search | 40 | 1 | 1000 | NULL
+hnsw.iterative_scan | off | NULL | NULL | {off,relaxed_order,strict_order}
+hnsw.max_scan_tuples | 20000 | 1 | 2147483647 | NULL
+hnsw.scan_mem_multiplier | 1 | 1 | 1000 | NULL
+ivfflat.iterative_scan | off | NULL | NULL | {off,relaxed_order}
+ivfflat.max_probes | 32768 | 1 | 32768 | NULL
+ivfflat.probes | 1 | 1 | 32768 | NULL
+SELECT 7
 
 SET hnsw.ef_search = 1001
 ----
+ERROR 22023: 1001 is outside the valid range for parameter "hnsw.ef_search" (1 .. 1000)
 
 SET hnsw.iterative_scan = strict_order; SET ivfflat.max_probes = 100; SET hnsw.max_scan_tuples = 1; SET enable_seqscan = off
 ----
+SET
+SET
+SET
+SET
 
 EXPLAIN (COSTS OFF) SELECT id, v <-> '[50,0,50]' AS distance FROM item WHERE note = 'n1' ORDER BY distance LIMIT 3 OFFSET 1
 ----
+QUERY PLAN
+Limit
+  ->  Top-N Sort
+        Sort Key: (v <-> '[50,0,50]'::vector)
+        ->  Limit
+              ->  Project
+                    ->  Vector Index Scan using item_l2 on item
+                          Order By: (v <-> '[50,0,50]'::vector)
+                          Filter: (note = 'n1'::text)
+EXPLAIN
 
 SELECT id, v <-> '[50,0,50]' AS distance FROM item WHERE note = 'n1' ORDER BY distance LIMIT 3 OFFSET 1
 ----
+id | distance
+141 | 20.12461179749811
+1 | 24.879710609249457
+127 | 25.41653005427767
+SELECT 3
 
 -- With all cells open, the answer is the exact one. `compared` also says whether the plan has the index.
 SET ivfflat.probes = 32768;
@@ -45,6 +82,8 @@ BEGIN
   count := cardinality(found);
 END $$
 ----
+SET
+CREATE FUNCTION
 
 -- The shapes that libraries send.
 SELECT name, (c).* FROM (VALUES
@@ -65,6 +104,23 @@ SELECT name, (c).* FROM (VALUES
   ('correlated', $$SELECT (SELECT id FROM item WHERE kind = a.kind + 1 ORDER BY v <-> a.v, id LIMIT 1) FROM item a WHERE a.id < 4$$)
 ) q (name, query), LATERAL (SELECT compared(query) OFFSET 0) r (c)
 ----
+name | indexed | exact | count
+plain | t | t | 5
+commuted | t | t | 5
+cast | t | t | 5
+join | t | t | 4
+join that drops | t | t | 30
+left join | t | t | 5
+exists | t | t | 5
+with | t | t | 5
+materialized | t | t | 9
+subquery | t | t | 5
+constant row | t | t | 5
+ranks | t | t | 5
+numbers | t | t | 5
+lateral | t | t | 6
+correlated | t | t | 3
+SELECT 15
 
 -- Nothing cuts a result short. Rows without a distance come last.
 SELECT name, (c).* FROM (VALUES
@@ -76,9 +132,18 @@ SELECT name, (c).* FROM (VALUES
   ('NULL limit', $$SELECT id FROM item ORDER BY v <-> '[9,9,9]', id LIMIT (SELECT NULL::int)$$)
 ) q (name, query), LATERAL (SELECT compared(query) OFFSET 0) r (c)
 ----
+name | indexed | exact | count
+rare | t | t | 4
+dropped above | t | t | 5
+NaN and NULL | t | t | 12
+NULL query | t | t | 3
+zero query | t | t | 3
+NULL limit | t | t | 202
+SELECT 6
 
 SELECT id FROM item ORDER BY v <-> '[1,2]' LIMIT 1
 ----
+ERROR 22000: different vector dimensions 3 and 2
 
 -- These are searched exactly.
 SELECT name, (c).indexed FROM (VALUES
@@ -94,13 +159,32 @@ SELECT name, (c).indexed FROM (VALUES
   ('fenced', $$WITH m AS MATERIALIZED (SELECT * FROM item) SELECT id FROM m ORDER BY v <-> '[9,9,9]' LIMIT 1$$)
 ) q (name, query), LATERAL (SELECT compared(query) OFFSET 0) r (c)
 ----
+name | indexed
+no limit | f
+descending | f
+other distance | f
+with ties | f
+locking | f
+few keys | f
+two rows | f
+nullable side | f
+other ranks | f
+fenced | f
+SELECT 10
 
 -- A transaction finds its own rows at once, and not those that it has deleted or moved. The plan serves all parameters.
 PREPARE near(vector, int) AS SELECT id FROM item ORDER BY v <-> $1, id LIMIT $2; RESET ivfflat.probes
 ----
+PREPARE
+RESET
 
 EXECUTE near('[50,0,50]', 3)
 ----
+id
+67
+168
+34
+SELECT 3
 
 BEGIN;
 DELETE FROM item WHERE id = (SELECT id FROM item ORDER BY v <-> '[50,0,50]' LIMIT 1);
@@ -109,23 +193,49 @@ INSERT INTO item VALUES (300, 0, NULL, '[50,0,51]');
 EXECUTE near('[50,0,50]', 2);
 EXECUTE near('[400,0,0]', 1)
 ----
+BEGIN
+DELETE 1
+UPDATE 1
+INSERT 0 1
+id
+300
+34
+SELECT 2
+id
+168
+SELECT 1
 
 b:
 SET enable_seqscan = off; SELECT id FROM item ORDER BY v <-> '[50,0,50]' LIMIT 2
 ----
+SET
+id
+67
+168
+SELECT 2
 
 a:
 COMMIT
 ----
+COMMIT
 
 b:
 SELECT id FROM item ORDER BY v <-> '[50,0,50]' LIMIT 2
 ----
+id
+300
+34
+SELECT 2
 
 -- A further key decides between equal vectors.
 a:
 INSERT INTO item SELECT i, 0, NULL, '[70,70,70]' FROM generate_series(420, 401, -1) i; EXECUTE near('[70,70,70]', 2)
 ----
+INSERT 0 20
+id
+401
+402
+SELECT 2
 
 -- Expressions, partial indexes and partitions.
 SET ivfflat.probes = 32768;
@@ -139,6 +249,16 @@ CREATE TABLE part1 PARTITION OF part FOR VALUES WITH (MODULUS 2, REMAINDER 1);
 CREATE INDEX ON part USING hnsw (v vector_l2_ops);
 INSERT INTO part SELECT id, v FROM item WHERE id <= 40
 ----
+SET
+CREATE TABLE
+INSERT 0 60
+CREATE INDEX
+CREATE INDEX
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE INDEX
+INSERT 0 40
 
 SELECT name, (c).* FROM (VALUES
   ('partial', $$SELECT v FROM mixed WHERE model = 1 ORDER BY v::halfvec(3) <#> '[1,2,3]' LIMIT 3$$),
@@ -147,9 +267,24 @@ SELECT name, (c).* FROM (VALUES
   ('partitions', $$SELECT id FROM part ORDER BY v <-> '[9,9,9]', id LIMIT 6 OFFSET 2$$)
 ) q (name, query), LATERAL (SELECT compared(query) OFFSET 0) r (c)
 ----
+name | indexed | exact | count
+partial | t | t | 3
+outside | f | t | 3
+subvector | t | t | 3
+partitions | t | t | 6
+SELECT 4
 
 EXPLAIN (COSTS OFF) SELECT model FROM mixed ORDER BY subvector(v, 1, 2)::vector(2) <-> '[1,2]' LIMIT 1
 ----
+QUERY PLAN
+Project
+  ->  Limit
+        ->  Top-N Sort
+              Sort Key: ((vector.subvector(v, 1, 2))::vector(2) <-> '[1,2]'::vector)
+              ->  Limit
+                    ->  Vector Index Scan using mixed_subvector_idx on mixed
+                          Order By: ((vector.subvector(v, 1, 2))::vector(2) <-> '[1,2]'::vector)
+EXPLAIN
 
 -- Row security and the rights to columns hold, also where a policy or a condition runs above the scan.
 CREATE ROLE searcher;
@@ -159,32 +294,67 @@ ALTER TABLE item ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own ON item USING (kind = 4);
 SET ROLE searcher
 ----
+CREATE ROLE
+GRANT
+GRANT
+ALTER TABLE
+CREATE POLICY
+SET
 
 SELECT * FROM compared($$SELECT id FROM item ORDER BY v <-> '[9,9,9]', id LIMIT 8$$)
 ----
+indexed | exact | count
+t | t | 8
+SELECT 1
 
 SELECT * FROM compared($$SELECT id FROM item WHERE 1 / (kind - 5) < 0 ORDER BY v <-> '[9,9,9]', id LIMIT 20$$)
 ----
+indexed | exact | count
+t | t | 10
+SELECT 1
 
 SELECT note FROM item ORDER BY v <-> '[9,9,9]' LIMIT 1
 ----
+ERROR 42501: permission denied for table item
 
 RESET ROLE; ALTER POLICY own ON item USING (kind IN (SELECT id FROM kind WHERE name LIKE 'kind 1_')); SET ROLE searcher
 ----
+RESET
+ALTER POLICY
+SET
 
 SELECT * FROM compared($$SELECT id, kind FROM item ORDER BY v <-> '[9,9,9]', id LIMIT 8$$)
 ----
+indexed | exact | count
+t | t | 8
+SELECT 1
 
 -- A hidden row raises no error.
 SELECT id FROM item WHERE kind = 4 ORDER BY v <-> '[1,2]' LIMIT 1
 ----
+id
+SELECT 0
 
 -- By its price, a small table is searched exactly.
 RESET ROLE; RESET enable_seqscan; ANALYZE item
 ----
+RESET
+RESET
+ANALYZE
 
 EXPLAIN (COSTS OFF) SELECT id FROM item ORDER BY v <-> '[9,9,9]' LIMIT 1
 ----
+QUERY PLAN
+Project
+  ->  Limit
+        ->  Top-N Sort
+              Sort Key: (v <-> '[9,9,9]'::vector)
+              ->  Seq Scan on item
+EXPLAIN
 
 SELECT indexrelname, idx_scan > 0 AS used FROM pg_stat_user_indexes WHERE indexrelname IN ('item_l2', 'item_cosine') ORDER BY 1
 ----
+indexrelname | used
+item_cosine | t
+item_l2 | t
+SELECT 2
