@@ -194,7 +194,7 @@ fn reduced_output<'p>(
             let (sent, keys) = (sent.to_vec(), keys.collect::<Option<_>>()?);
             match checks.is_empty() {
                 true => Some(Output::First(sent, keys, limit)),
-                false => version.has(Feature::CheckedTopN).then(|| Output::CheckedFirst(sent, keys, limit, checks)),
+                false => version.has(Feature::CheckedTopN).then_some(Output::CheckedFirst(sent, keys, limit, checks)),
             }
         }
     })

@@ -151,7 +151,7 @@ impl Run {
             Value::Bytea(bytes) if key.precision.dimensions(bytes) != key.dimensions => {
                 Expr::IsNull { input: Box::new(vector.clone()), negated: false }
             }
-            _ => Distance { function: *function, key: vector.clone(), query }.expr(),
+            _ => Distance { function, key: vector.clone(), query }.expr(),
         };
         context.env.facts.state.activity.scanned(scan, 1, 0);
         let effort = effort(&context.env.settings);
