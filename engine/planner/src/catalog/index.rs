@@ -166,7 +166,7 @@ pub struct VectorKey {
 impl VectorKey {
     /// The name of the option that sets [`VectorKey::cell_size`].
     pub const CELL_SIZE: &str = "cell_size";
-    /// Its least and its greatest value.
+    /// The least and the greatest value of that option.
     pub const CELL_SIZES: (i32, i32) = (8, 1_024);
     const DEFAULT_CELL_SIZE: i32 = 256;
 }

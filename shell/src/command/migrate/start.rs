@@ -200,7 +200,7 @@ async fn subscribe(
             );
             target.run(&sql).await.map_err(of_nodes)?;
         }
-        // Its slot may go on without an error, although rows are missing.
+        // The slot of a recovered target may go on without an error, although rows are missing.
         Some(subscription) if subscription.error.starts_with("the cluster was recovered") => {
             return Err(Stop::failed("the target was recovered, and may have lost rows that had moved", ABANDON));
         }
