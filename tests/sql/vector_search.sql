@@ -335,10 +335,67 @@ SELECT id FROM item WHERE kind = 4 ORDER BY v <-> '[1,2]' LIMIT 1
 id
 SELECT 0
 
--- By its price, a small table is searched exactly.
-RESET ROLE; RESET enable_seqscan; ANALYZE item
+-- Estimates take every tenant for an average one, so the scan counts: only the large tenant is searched through the index.
+RESET ROLE; RESET enable_seqscan; RESET ivfflat.probes;
+CREATE TABLE doc (id int PRIMARY KEY, tenant int, v vector(2));
+INSERT INTO doc SELECT i, greatest(0, i - 900), ARRAY[i % 30, i / 30] FROM generate_series(1, 1000) i;
+CREATE INDEX ON doc (tenant);
+CREATE INDEX ON doc USING hnsw (v vector_l2_ops);
+ALTER TABLE doc ENABLE ROW LEVEL SECURITY;
+CREATE POLICY own ON doc USING (tenant IN (3, current_setting('app.tenant')::int));
+GRANT SELECT ON doc TO searcher;
+ANALYZE doc;
+CREATE FUNCTION nearest_of(tenant int) RETURNS int[] LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM set_config('app.tenant', tenant::text, true);
+  RETURN ARRAY(SELECT id FROM doc ORDER BY v <-> '[3.1,30]' LIMIT 2);
+END $$;
+SET ROLE searcher
 ----
 RESET
+RESET
+RESET
+CREATE TABLE
+INSERT 0 1000
+CREATE INDEX
+CREATE INDEX
+ALTER TABLE
+CREATE POLICY
+GRANT
+ANALYZE
+CREATE FUNCTION
+SET
+
+SELECT nearest_of(0)
+----
+nearest_of
+{903,873}
+SELECT 1
+
+SELECT indexrelname, idx_scan > 0 AS used FROM pg_stat_user_indexes WHERE indexrelname IN ('doc_tenant_idx', 'doc_v_idx') ORDER BY 1
+----
+indexrelname | used
+doc_tenant_idx | f
+doc_v_idx | t
+SELECT 2
+
+SELECT tenant, nearest_of(tenant) FROM unnest(ARRAY[7, 999]) tenant
+----
+tenant | nearest_of
+7 | {903,907}
+999 | {903}
+SELECT 2
+
+SELECT indexrelname, idx_scan > 0 AS used FROM pg_stat_user_indexes WHERE indexrelname IN ('doc_tenant_idx', 'doc_v_idx') ORDER BY 1
+----
+indexrelname | used
+doc_tenant_idx | t
+doc_v_idx | t
+SELECT 2
+
+-- By its price, a small table is searched exactly.
+RESET ROLE; ANALYZE item
+----
 RESET
 ANALYZE
 

@@ -150,6 +150,11 @@ impl Estimator {
         self.is_informed || self.seed != 0
     }
 
+    /// Whether row security keeps the values of statistics out of the estimates, so that each value counts as an average one.
+    pub(super) fn hides_values(&self) -> bool {
+        self.hides_values
+    }
+
     /// Keeps conditions above a security barrier from learning the values of the rows that it hides.
     pub(super) fn hide_values(&self, columns: &[ColId]) {
         let mut origins = self.origins.borrow_mut();

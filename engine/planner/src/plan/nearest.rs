@@ -41,6 +41,9 @@ pub struct Nearest {
     pub rows: f64,
     /// The estimated nanoseconds of the exact scan. The scan's own cost is that of the first batch.
     pub exact_cost: f64,
+    /// Set where the estimates cannot tell which way is cheaper: the scan counts the entries in its spans up to this number, and is
+    /// exact if there are fewer.
+    pub exact_below: Option<usize>,
 }
 
 /// How many times more cells a search opens than one for ten rows, if it must look at so many `rows` to find those that it

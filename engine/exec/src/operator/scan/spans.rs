@@ -4,12 +4,14 @@
 //! next batch is sized by how many this one used.
 
 use crate::eval::Context;
+use crate::keys::{ScanLayout, elementwise, scan_spans};
 use crate::operator::BATCH;
 use crate::operator::batching::is_unanswered;
 use quorate_planner::plan::{Bound, Expr, IndexSpan};
 use quorate_storage::Span;
 use quorate_txn::{Columns, Page, Scan};
 use quorate_types::error::Result;
+use quorate_types::interrupt;
 use std::collections::VecDeque;
 
 /// Reads `first` together with up to `width - 1` of the spans after it, until the page has `entries` pairs. The page's
@@ -37,6 +39,33 @@ pub async fn read_spans(
     let has_room = taken == scans.len() && whole.resume.is_none() && whole.pairs.len() < entries;
     *width = if has_room { (taken * 4).min(BATCH) } else { taken };
     Ok(whole)
+}
+
+/// Whether the spans of a scan have fewer than so many `entries`. The answer only chooses between two ways to the same rows, so
+/// the commit does not validate it.
+pub async fn has_fewer(
+    entries: usize,
+    spans: &[IndexSpan],
+    layout: &ScanLayout,
+    context: &mut Context<'_>,
+) -> Result<bool> {
+    let called = with_calls_made(spans, context).await?;
+    let spans = elementwise(called.as_deref().unwrap_or(spans), context.env)?;
+    let mut open: VecDeque<Span> = scan_spans(&layout.index, &spans, false, context.env)?.into();
+    let mut missing = entries;
+    while missing > 0 && !open.is_empty() {
+        let width = open.len().min(BATCH);
+        let limit = Some(missing.div_ceil(width) as u64);
+        let scans = Vec::from_iter(open.drain(..width).map(|span| Scan { limit, looks_only: true, ..Scan::all(span) }));
+        let pages = context.reader().scan_many(&scans, &None).await?;
+        for page in pages {
+            context.count_entries(page.pairs.len());
+            interrupt::turn(1 + page.pairs.len()).await?;
+            missing = missing.saturating_sub(page.pairs.len());
+            open.extend(page.resume);
+        }
+    }
+    Ok(missing > 0)
 }
 
 /// The spans with the values of those bounds that call routines; `None` if none does.

@@ -33,6 +33,8 @@ const CELL: (f64, f64) = (8_000.0, 25.0);
 const ROWS_READ: f64 = 2.0;
 /// The cost of a distance for each dimension.
 const DIMENSION: f64 = 0.25;
+/// The ratio between the sizes of a scan at which both ways are priced, to find where they cost the same.
+const STEP: f64 = 1.25;
 
 /// A sort that a vector index may serve. Its expressions are over column ids.
 #[derive(Clone)]
@@ -225,22 +227,28 @@ impl Planner {
         let searched = search::choose(&whole);
         let exact = searched.as_ref().map_or(&path, |searched| &searched.path);
         let is_narrowed = searched.is_some() || !path.is_whole();
-        let share = (exact.passing / (wish.profile.rows * indexed)).clamp(1e-9, 1.0);
-        let looked_at = first / share;
-        let price = match (is_narrowed, wish.profile.statistics.is_some()) {
-            (false, _) if !self.options.sequential_scans => 0.0,
-            // Without statistics, as elsewhere, an index that serves a condition wins.
-            (true, false) => return None,
-            _ => {
-                let cells = CELLS * breadth(looked_at) * (CELL.0 + CELL.1 * dimensions as f64);
-                cells + ROWS_READ * looked_at * wish.profile.prices().key
-            }
-        };
-        let measuring = exact.passing * DIMENSION * dimensions as f64 + cost::sort(exact.passing, Some(first));
-        let exact_cost = exact.whole + measuring;
-        if path.is_point || price >= exact_cost {
+        // Without statistics, as elsewhere, an index that serves a condition wins.
+        if path.is_point || is_narrowed && wish.profile.statistics.is_none() {
             return None;
         }
+        let share_of = |passing: f64| (passing / (wish.profile.rows * indexed)).clamp(1e-9, 1.0);
+        let price_of = |passing: f64| {
+            let looked_at = first / share_of(passing);
+            let cells = CELLS * breadth(looked_at) * (CELL.0 + CELL.1 * dimensions as f64);
+            cells + ROWS_READ * looked_at * wish.profile.prices().key
+        };
+        let price = if is_narrowed || self.options.sequential_scans { price_of(exact.passing) } else { 0.0 };
+        let measuring = exact.passing * DIMENSION * dimensions as f64 + cost::sort(exact.passing, Some(first));
+        let exact_cost = exact.whole + measuring;
+        let fetch = path.index != wish.table.primary.id;
+        // Under row security every tenant is estimated as an average one, so the scan decides by a count. The entries of the
+        // primary index are whole rows, which are not worth counting if the average tenant is already searched.
+        let counts = self.estimator.hides_values() && searched.is_none() && (fetch || price >= exact_cost);
+        let exact_below = if counts { break_even(wish, &path, exact_cost, price_of) } else { None };
+        if price >= exact_cost && exact_below.is_none() {
+            return None;
+        }
+        let share = share_of(exact.passing * exact_below.map_or(1.0, |entries| (entries / path.rows).max(1.0)));
         let nearest = Nearest {
             index,
             distance: sort.distance.clone(),
@@ -250,9 +258,10 @@ impl Planner {
             share,
             rows: path.passing,
             exact_cost,
+            exact_below: exact_below.map(|entries| entries as usize),
         };
-        let fetch = path.index != wish.table.primary.id;
-        Some(Chosen { path: Path { used: Vec::new(), whole: price, fetch, reverse: false, ..path }, nearest })
+        let whole = price.min(exact_cost);
+        Some(Chosen { path: Path { used: Vec::new(), whole, fetch, reverse: false, ..path }, nearest })
     }
 
     /// Whether the values of the parameters might make the key of the wanted distance that of a vector index.
@@ -285,6 +294,19 @@ impl Planner {
         }
         Ok(Built { order: order.clone(), ..built })
     }
+}
+
+/// The entries in the spans of `path` from which a search is cheaper than the exact scan; `None` if the spans cannot have so many,
+/// or are the whole index. `price_of` gives the price of a search by the rows that pass.
+fn break_even(wish: &Wish<'_>, path: &Path, exact_cost: f64, price_of: impl Fn(f64) -> f64) -> Option<f64> {
+    let index = wish.table.index(path.index)?;
+    if path.is_whole() || index.unique && path.spans.iter().all(|span| span.equal.len() == index.columns.len()) {
+        return None;
+    }
+    let (each, passes) = ((exact_cost - wish.profile.prices().seek) / path.rows, path.passing / path.rows);
+    std::iter::successors(Some(1.0_f64), |entries| Some((entries * STEP).ceil()))
+        .take_while(|entries| *entries < wish.profile.rows)
+        .find(|entries| price_of(entries * passes) < entries * each)
 }
 
 /// The index for a distance that holds the fewest rows besides those of the scan, its dimensions, and its share of the table.

@@ -408,6 +408,9 @@ impl Text<'_> {
     fn scan_facts(&mut self, scan: &Scan, outer: &[Names]) {
         if let Some(nearest) = &scan.nearest {
             self.fact("Order By", show(&nearest.distance.expr(), &Names::of_scan(scan), outer));
+            if let Some((entries, index)) = nearest.exact_below.zip(scan.table.index(scan.index)) {
+                self.fact("Exact Below", format!("{entries} entries of {}", index.name));
+            }
         }
         if let Some(filter) = &scan.filter {
             self.fact("Filter", show(filter, &Names::of_scan(scan), outer));
