@@ -250,6 +250,23 @@ const DEFINITIONS: &[Workload] = &[
     workload("roles", 20, &[], &["<<CREATE ROLE r{n}_{i};>>"]),
 ];
 
+/// The build of a vector index, with a vector for each `k`.
+macro_rules! of_vectors {
+    ($vector:literal) => {
+        workload(
+            $vector,
+            600,
+            &[concat!(
+                "DROP EXTENSION IF EXISTS vector CASCADE; CREATE EXTENSION vector; ",
+                "CREATE TABLE t (id int PRIMARY KEY, v vector(2)); INSERT INTO t SELECT k, ",
+                $vector,
+                " FROM generate_series(1, {n}) k"
+            )],
+            &["CREATE INDEX ON t USING ivfflat (v) WITH (cell_size = 16)"],
+        )
+    };
+}
+
 /// Workloads that are quadratic on purpose, each with the measure that must detect it.
 const CONTROLS: &[(Workload, &str)] = &[
     (in_loop!("append to a copy", "m := a; a := a || k"), "bytes"),
@@ -360,6 +377,19 @@ fn queries_are_linear() {
 #[test]
 fn definitions_are_linear() {
     assert_linear(DEFINITIONS);
+}
+
+/// Each row is compared with all centroids, so no build is linear in its steps. Equal vectors all go to one cell, and no distance
+/// parts them: a split that took off one row at a time would end a cell for each row.
+#[test]
+fn equal_vectors_cost_about_as_much_as_scattered_ones() {
+    const MOST: u64 = 5;
+    let mut bench = Bench::start(NEWEST);
+    let [scattered, equal] = [of_vectors!("ARRAY[k * 37 % 101, k * 53 % 103]"), of_vectors!("ARRAY[1, 2]")]
+        .map(|workload| bench.measure(&workload, workload.size));
+    bench.stop();
+    let is_near = equal.iter().zip(&scattered).all(|(equal, scattered)| equal.1 <= MOST * scattered.1);
+    assert!(is_near, "{equal:?} against {scattered:?}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use super::{Session, scene};
 use quorate_tests::simulation::World;
+use quorate_types::row::TableKey;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -72,6 +73,40 @@ fn equal_vectors_fill_cells_like_others() {
         assert!(first.is_sound().await);
         let (cells, _) = first.searched().await.unwrap();
         assert!((8..=40).contains(&cells), "{cells}");
+    });
+}
+
+#[test]
+fn a_restored_index_gets_its_cells_before_the_first_search() {
+    scene("", async |_, mut first, _| {
+        first.create_points().await;
+        first.run(&points(1, 20)).await;
+        let filled = first.number("quorate.last_commit_id()").await;
+        first.run(&format!("RESTORE TABLE p AS OF SYSTEM TIME {filled}")).await;
+        assert!(first.is_sound().await);
+    });
+}
+
+/// The index ends with a note that is not worth a run of the worker.
+#[test]
+fn an_idle_cluster_leaves_its_vector_indexes_alone() {
+    scene("", async |world, mut first, mut second| {
+        first.run("CREATE EXTENSION vector; CREATE TABLE p (id int PRIMARY KEY, v vector(2))").await;
+        first.run("CREATE INDEX near ON p USING hnsw (v vector_l2_ops)").await;
+        let (table, index) = (first.number("'p'::regclass::oid").await, first.number("'near'::regclass::oid").await);
+        let prefix = TableKey::prefix(u32::try_from(table).unwrap(), u32::try_from(index).unwrap());
+        let reads_of_index = || {
+            let reads = world.witnessed().take().into_iter().flat_map(|witness| witness.seen.reads);
+            reads.filter(|read| read.span.start.starts_with(&prefix)).count()
+        };
+        first.run(&points(1, 40)).await;
+        settle().await;
+        second.run(&points(41, 41)).await;
+        assert_eq!(second.searched().await.map(|(_, notes)| notes), Some(1));
+        settle().await;
+        assert!(reads_of_index() > 0);
+        sleep(Duration::from_secs(60)).await;
+        assert_eq!(reads_of_index(), 0);
     });
 }
 

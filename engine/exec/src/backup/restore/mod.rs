@@ -28,6 +28,7 @@ pub use template::copy_database;
 
 use super::image::Image;
 use crate::catalog::store;
+use crate::cells::Space;
 use crate::ddl::readmit::Recheck;
 use crate::ddl::writer::Writer;
 use crate::ddl::{CatalogChange, object, user_type};
@@ -125,6 +126,12 @@ impl Restoration {
         let before = context.env.facts.catalog.clone();
         let relied: Arc<[Span]> = self.relied.iter().map(|it| Span::point(&store::descriptor_key(it.id()))).collect();
         context.txn.rely_on(&relied);
+        // The worker of a vector index needs its descriptor, so the notes that were loaded count as those of this commit.
+        for (table, _) in self.tables.values() {
+            for space in table.indexes.iter().filter_map(|index| Space::of(table.id, index)) {
+                context.env.facts.state.notes.wrote(&space, self.rows as usize);
+            }
+        }
         let mut writer = Writer::new(context, before.clone(), false);
         // A constraint or partition that is being added has not been checked against these rows.
         for known in self.relied.iter().filter(|known| matches!(known, Shared::Type(_) | Shared::Table(_))) {
