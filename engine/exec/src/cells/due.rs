@@ -21,6 +21,8 @@ use std::time::Duration;
 
 /// The pause after a failure, in which searches cannot start the worker again.
 const PAUSE: Duration = Duration::from_secs(1);
+/// Runs that fail in a row before that is logged as a warning. One or two fail when a lease moves.
+const FAILURES_TOLD: u32 = 5;
 /// With more indexes than this, the counts are forgotten: most belong to indexes that were dropped.
 const MOST_COUNTED: usize = 4_096;
 
@@ -29,6 +31,8 @@ struct Backlog {
     /// Notes that were counted since the worker last began.
     notes: usize,
     is_running: bool,
+    /// Runs that have failed in a row.
+    failures: u32,
 }
 
 /// A node's state of all vector indexes.
@@ -73,7 +77,7 @@ impl VectorIndexes {
             if backlog.is_running || backlog.notes < space.due_notes() {
                 return;
             }
-            *backlog = Backlog { notes: 0, is_running: true };
+            (backlog.notes, backlog.is_running) = (0, true);
         }
         // The interrupt makes the worker yield its thread as a statement does.
         let interrupt = Interrupt::new(self.runtime.clone(), Arc::default(), None);
@@ -82,16 +86,21 @@ impl VectorIndexes {
 
     async fn work(self: Arc<Self>, space: Space) {
         loop {
-            if let Err(error) = run(&self.client, &self, &space, Caller::Node).await {
-                if error.is(SqlState::DATA_CORRUPTED) {
-                    tracing::warn!(%error, "new rows cannot be put into a vector index");
-                } else {
-                    tracing::debug!(%error, "new rows cannot be put into a vector index now");
-                }
+            let error = run(&self.client, &self, &space, Caller::Node).await.err();
+            if error.is_some() {
                 self.runtime.sleep(PAUSE).await;
             }
             let mut backlogs = self.backlogs.lock();
             let backlog = backlogs.entry(space.id.1).or_default();
+            backlog.failures = if error.is_some() { backlog.failures.saturating_add(1) } else { 0 };
+            if let Some(error) = error {
+                let told = if error.is(SqlState::DATA_CORRUPTED) { 1 } else { FAILURES_TOLD };
+                if backlog.failures == told {
+                    tracing::warn!(index = %space.name, %error, "new rows cannot be put into a vector index, so its searches slow down");
+                } else {
+                    tracing::debug!(index = %space.name, %error, "new rows cannot be put into a vector index now");
+                }
+            }
             if backlog.notes < space.due_notes() {
                 backlog.is_running = false;
                 return;
