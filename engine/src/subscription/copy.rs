@@ -26,9 +26,6 @@ impl Worker<'_> {
         let (total, done) = (self.members.len(), self.members.len() - waiting.len());
         for (at, (member, table)) in waiting.into_iter().enumerate() {
             self.job.stage(done + at, total, "tables");
-            if at > 0 && table.is_partitioned {
-                source.pin(&[table]).await?;
-            }
             let context = format!("first copy of table \"{}.{}\" at {snapshot}", table.schema, table.name);
             let copied = self.copy_table(&mut source, table, member, snapshot).await;
             let member = copied.map_err(|error| error.with_context(context))?;
@@ -57,6 +54,8 @@ impl Worker<'_> {
         let prepared = self.session.prepare(&sql, &[]).await?;
         let begun = self.session.execute_as_owner(&prepared, member.table).await?.take_copy_in();
         let mut copy = begun.ok_or_else(|| Error::internal("COPY FROM STDIN asks for no data"))?;
+        // No lock has kept a schema from being renamed, or a partition from being attached, since the first check.
+        source.pin(&[from]).await?;
         source
             .copy_out(&format!("COPY (SELECT {columns} FROM {}{}) TO STDOUT", from.relation(), from.filter()))
             .await?;

@@ -63,7 +63,7 @@ pub(super) struct Published {
     pub id: u32,
     pub schema: String,
     pub name: String,
-    pub is_partitioned: bool,
+    is_partitioned: bool,
     /// The columns and the row filter, for each publication.
     parts: BTreeMap<String, (Vec<String>, Option<String>)>,
 }
@@ -185,7 +185,7 @@ impl Source {
 
     /// Makes sure that reading these tables gives their rows in the snapshot. PostgreSQL finds a table and its partitions in its
     /// newest catalog, and shows one that was truncated or rewritten as empty to an older snapshot. Reading a table keeps such
-    /// statements out from now on, except ATTACH PARTITION; one that came before asks for a new snapshot.
+    /// statements out from now on, except ATTACH PARTITION and ALTER SCHEMA; one that came before asks for a new snapshot.
     pub(super) async fn pin(&mut self, tables: &[&Published]) -> Result<()> {
         let changed = |what: &str| {
             Error::new(SqlState::SERIALIZATION_FAILURE, format!("{what} has changed as its first copy began"))

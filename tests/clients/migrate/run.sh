@@ -112,3 +112,21 @@ beside_first_copy renamed 'ALTER TABLE t RENAME TO v'
 beside_first_copy swapped 'ALTER TABLE t RENAME TO v; ALTER TABLE u RENAME TO t'
 beside_first_copy extended 'DELETE FROM u WHERE id = 12; ALTER TABLE t ATTACH PARTITION u FOR VALUES FROM (10) TO (20)'
 beside_first_copy reduced 'INSERT INTO t VALUES (7, 7); ALTER TABLE t DETACH PARTITION high'
+
+# No lock keeps a schema from being renamed while an earlier table is copied. The trigger makes that copy last.
+old=postgres://root@127.0.0.1:$postgres_port/schemas new=postgres://root@127.0.0.1:$quorate_port/schemas
+for url in "$old" "$new"; do
+  sql "${url%/*}/postgres" -c 'CREATE DATABASE schemas'
+  sql "$url" -c 'CREATE TABLE slow (id int PRIMARY KEY); CREATE SCHEMA a; CREATE TABLE a.t (id int PRIMARY KEY)'
+done
+sql "$old" -c 'INSERT INTO slow VALUES (1); INSERT INTO a.t VALUES (1); CREATE SCHEMA b; CREATE TABLE b.t AS SELECT 2 AS id;
+  CREATE PUBLICATION t FOR TABLE slow, a.t'
+sql "$new" -c "CREATE FUNCTION nap() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NEW; END';
+  CREATE TRIGGER nap BEFORE INSERT ON slow FOR EACH ROW EXECUTE FUNCTION nap(); ALTER TABLE slow ENABLE ALWAYS TRIGGER nap"
+sql "$new" -c "CREATE SUBSCRIPTION t CONNECTION '$old' PUBLICATION t" 2>/dev/null
+await 'the copy of the first table' holds "$old" "SELECT count(*) > 0 FROM pg_stat_activity WHERE query LIKE 'COPY%slow%'"
+sql "$old" -c 'ALTER SCHEMA a RENAME TO c; ALTER SCHEMA b RENAME TO a'
+await 'the first copy' holds "$new" "SELECT state = 'streaming' FROM quorate.subscriptions WHERE database_name = 'schemas'"
+diff <(sql "$old" -c 'TABLE c.t') <(sql "$new" -c 'TABLE a.t')
+sql "$new" -c 'DROP SUBSCRIPTION t' 2>/dev/null
+echo 'migrate: a table whose schema is swapped during the first copy is the same'
