@@ -260,6 +260,25 @@ alike
 tf0
 SELECT 1
 
+-- IN, LIKE, BETWEEN and ANY have no place for a schema, and become operators. The same text comes back from a second dump.
+CREATE FUNCTION bodies.tests(t text, c citext) RETURNS bool[] BEGIN ATOMIC
+  SELECT ARRAY[c IN ('WORD', 'x'), c NOT IN (SELECT 'WORD'::citext), c LIKE 'W!ORD' ESCAPE '!', c NOT SIMILAR TO 'W%',
+    c BETWEEN SYMMETRIC 'X' AND 'W', c = ANY ('{WORD}'), t % ANY (ARRAY['words']), t IN ('WORD', 'x'), c IN (u, 'WORD')]
+  FROM (VALUES ('x')) v (u);
+END;
+CREATE VIEW bodies.extremes AS SELECT max(c), public.min(c) FROM (VALUES ('a'::citext), ('B')) v (c)
+----
+
+-- differs: the body is shown as it was written
+SET search_path = ''; SELECT pg_get_function_sqlbody('bodies.tests'::regproc)
+----
+
+DO $$DECLARE shown text := pg_get_functiondef('bodies.tests'::regproc);
+BEGIN EXECUTE shown; ASSERT shown = pg_get_functiondef('bodies.tests'::regproc); END$$;
+SELECT bodies.tests('word', 'word'), *, pg_get_viewdef('bodies.extremes') ~ 'public.max.*public.min' AS named FROM bodies.extremes;
+SET search_path = public, tools
+----
+
 -- differs: the functions of extensions have no rights of their own
 REVOKE EXECUTE ON FUNCTION similarity(text, text) FROM PUBLIC
 ----

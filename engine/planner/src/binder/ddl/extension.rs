@@ -156,14 +156,14 @@ impl Binder<'_> {
         Ok(self.extension_function(schema, name))
     }
 
-    /// Whether a qualified name is that of an aggregate that the extension `vector` overloads, as dumps write them.
-    pub(in crate::binder) fn has_vector_aggregate(&self, schema: &str, name: &str) -> bool {
+    /// Whether a qualified name is that of an aggregate that an extension overloads, as dumps write them.
+    pub(in crate::binder) fn has_extension_aggregate(&self, schema: &str, name: &str) -> bool {
         let (catalog, database) = (self.context.catalog, self.context.path.database);
         let is_there = |own: SchemaId| self.is_stored() || catalog.schema_named(database, schema) == Some(own);
-        let has_it = matches!(name, "avg" | "sum")
-            && catalog.extension(database, "vector").is_some_and(|known| is_there(known.schema));
-        self.need_extension(has_it.then_some("vector"));
-        has_it
+        let found =
+            overloading(name).filter(|it| catalog.extension(database, it).is_some_and(|known| is_there(known.schema)));
+        self.need_extension(found);
+        found.is_some()
     }
 
     /// Records that a new text names something of an extension. The author of a stored text has had the right.
@@ -255,6 +255,15 @@ fn flags_of(name: &str) -> Option<usize> {
     match name {
         "regexp_match" | "regexp_matches" | "regexp_split_to_array" | "regexp_split_to_table" => Some(2),
         "regexp_replace" => Some(3),
+        _ => None,
+    }
+}
+
+/// The extension that has an aggregate of this built-in name for its own types.
+pub(in crate::binder) fn overloading(aggregate: &str) -> Option<&'static str> {
+    match aggregate {
+        "avg" | "sum" => Some("vector"),
+        "min" | "max" => Some("citext"),
         _ => None,
     }
 }

@@ -6,6 +6,7 @@ use super::query::Output;
 use super::tree::{Tree, Typed, negated, strip};
 use super::without_form;
 use crate::binder::Binder;
+use crate::binder::ddl::extension::overloading;
 use crate::binder::expr::functions;
 use crate::binder::expr::operator_schema::{comparison_extension, is_of_citext};
 use crate::binder::scope::{ident, name_parts};
@@ -167,10 +168,11 @@ impl Binder<'_> {
             }
         }
         let mut out = Layout::default();
-        let schema = self.context.catalog.qualifier(self.context.path, "vector");
-        if let ("avg" | "sum", [FunctionArg::Unnamed(FunctionArgExpr::Expr(arg))]) = (name.as_str(), &list.args[..])
+        if let (Some(extension), [FunctionArg::Unnamed(FunctionArgExpr::Expr(arg))]) =
+            (overloading(&name), &list.args[..])
+            && let schema = self.context.catalog.qualifier(self.context.path, extension)
             && !schema.is_empty()
-            && self.shown(arg)?.1.vector_precision().is_some()
+            && comparison_extension(&self.shown(arg)?.1) == Some(extension)
         {
             out.text(schema);
         }

@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The most keywords, types and parentheses that are looked for before and behind the span of an operand, which leaves them out.
-const MOST_OUTSIDE: usize = 32;
+pub(super) const MOST_OUTSIDE: usize = 32;
 
 /// The text of `context` with those schemas; unchanged if `bind` fails on it.
 pub(in crate::binder) fn with_schemas<'a>(
@@ -117,7 +117,7 @@ impl Binder<'_> {
 }
 
 /// The extension that has this comparison or pattern match.
-fn comparing_extension(symbol: &str, left: &Type, right: &Type) -> Option<&'static str> {
+pub(super) fn comparing_extension(symbol: &str, left: &Type, right: &Type) -> Option<&'static str> {
     match symbol {
         _ if is_of_citext(symbol, left, right) => Some("citext"),
         "=" | "<>" | "<" | "<=" | ">" | ">=" => comparison_extension(&comparison_type(left, right)?),
@@ -125,8 +125,7 @@ fn comparing_extension(symbol: &str, left: &Type, right: &Type) -> Option<&'stat
     }
 }
 
-/// The bytes of the two operands; `None` if the operator has a schema already. An operand is the shortest text beside the symbol
-/// that parses to its tree.
+/// The bytes of the two operands; `None` if the operator has a schema already.
 fn operands(outline: &Outline<'_>, symbol: &str, [left, right]: [&ast::Expr; 2]) -> Option<[Range<usize>; 2]> {
     let (of_left, of_right) = (bytes_of(left.span())?, bytes_of(right.span())?);
     let is_symbol = |at: &usize| {
@@ -135,16 +134,25 @@ fn operands(outline: &Outline<'_>, symbol: &str, [left, right]: [&ast::Expr; 2])
     };
     let between = outline.at_byte(of_left.end)..outline.at_byte(of_right.start);
     let at = between.filter(is_symbol).min_by_key(|at| outline.pieces[*at].depth)?;
-    let (start, depth) = (outline.pieces[at].bytes.start, outline.pieces[at].depth);
-    let is_level = |place: &usize| outline.pieces[*place].depth == depth;
-    let is_text_of = |tree: &ast::Expr, bytes: &Range<usize>| {
-        meter::step(bytes.len() / 4);
-        outline.text.get(bytes.clone()).is_some_and(|text| parse_expr(text).is_ok_and(|parsed| parsed == *tree))
-    };
-    let firsts = (0..=outline.at_byte(of_left.start)).rev().filter(is_level).take(MOST_OUTSIDE);
-    let lasts = (outline.at_byte(of_right.end) - 1..outline.pieces.len()).filter(is_level).take(MOST_OUTSIDE);
-    let behind = Some(outline.at_byte(start + symbol.len())).filter(|behind| *behind < outline.pieces.len())?;
-    let left = firsts.map(|first| outline.bytes(first..at)).find(|bytes| is_text_of(left, bytes))?;
-    let right = lasts.map(|last| outline.bytes(behind..last + 1)).find(|bytes| is_text_of(right, bytes))?;
-    Some([left, right])
+    let behind = outline.at_byte(outline.pieces[at].bytes.start + symbol.len());
+    Some([operand_before(outline, left, at)?, operand_from(outline, right, behind)?])
+}
+
+/// The shortest text that ends before the piece `end` and parses to this tree.
+pub(super) fn operand_before(outline: &Outline<'_>, tree: &ast::Expr, end: usize) -> Option<Range<usize>> {
+    let (depth, within) = (outline.pieces.get(end)?.depth, outline.at_byte(bytes_of(tree.span())?.start));
+    let firsts = (0..end.min(within + 1)).rev().filter(|at| outline.pieces[*at].depth == depth).take(MOST_OUTSIDE);
+    firsts.map(|first| outline.bytes(first..end)).find(|bytes| is_text_of(outline, tree, bytes))
+}
+
+/// The shortest text that begins with the piece `first` and parses to this tree.
+pub(super) fn operand_from(outline: &Outline<'_>, tree: &ast::Expr, first: usize) -> Option<Range<usize>> {
+    let (depth, behind) = (outline.pieces.get(first)?.depth, outline.at_byte(bytes_of(tree.span())?.end));
+    let lasts = (behind.max(first + 1) - 1..outline.pieces.len()).filter(|at| outline.pieces[*at].depth == depth);
+    lasts.take(MOST_OUTSIDE).map(|last| outline.bytes(first..last + 1)).find(|bytes| is_text_of(outline, tree, bytes))
+}
+
+fn is_text_of(outline: &Outline<'_>, tree: &ast::Expr, bytes: &Range<usize>) -> bool {
+    meter::step(bytes.len() / 4);
+    outline.text.get(bytes.clone()).is_some_and(|text| parse_expr(text).is_ok_and(|parsed| parsed == *tree))
 }

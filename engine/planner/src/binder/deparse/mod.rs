@@ -16,7 +16,7 @@
 //!   print.rs     writes a tree as text                  layout.rs      the line breaks of a query
 //!   view.rs      a view's query under current names     query.rs       SELECT and set operations
 //!   from.rs      the FROM clause                        in_query.rs    subqueries, aggregates and windows
-//!   members.rs   the schemas of extensions in a statement that is shown as it was written
+//!   members.rs   the schemas of extensions in a statement that is shown as it was written; predicates.rs has its IN and LIKE
 //! ```
 
 mod cast;
@@ -25,6 +25,7 @@ mod in_query;
 mod layout;
 pub(super) mod members;
 mod parts;
+mod predicates;
 mod print;
 mod quantified;
 mod query;

@@ -2,6 +2,8 @@
 
 use super::collation::from_sort_key;
 use super::functions::{self, Choice};
+use super::operator_schema::comparison_extension;
+use crate::binder::ddl::extension::overloading;
 use crate::binder::query::group::columns_in;
 use crate::binder::query::refuse::SortBy;
 use crate::binder::stored::notes::RowPlace;
@@ -333,8 +335,14 @@ impl Binder<'_> {
         let Some((targets, ty)) = function.typing(&types) else {
             return Err(self.no_function(function.name(), &types, call.span));
         };
-        if matches!(call.name.as_str(), "avg" | "sum") && ty.vector_precision().is_some() {
-            self.note_member_call(&format!("vector.{}", call.name), call.span);
+        if let Some(extension) = overloading(&call.name) {
+            if comparison_extension(&ty) == Some(extension) {
+                self.note_member_call(&format!("{extension}.{}", call.name), call.span);
+            }
+            // Nodes of cluster version 4 find a built-in aggregate under no other schema.
+            if matches!(scope::name_parts(call.written)?.as_slice(), [.., schema, _] if schema != "pg_catalog") {
+                self.note_addition();
+            }
         }
         let mut cast = Vec::with_capacity(args.len());
         for (arg, target) in args.into_iter().zip(&targets) {
@@ -496,7 +504,7 @@ impl Binder<'_> {
         match parts.pop().as_deref() {
             schema if let Some(declared) = self.called_in_extension(schema, &name, span)? => Ok(declared.to_owned()),
             None | Some("pg_catalog" | "information_schema") => Ok(name),
-            Some(schema) if self.has_vector_aggregate(schema, &name) => Ok(name),
+            Some(schema) if self.has_extension_aggregate(schema, &name) => Ok(name),
             Some(QUORATE) => Ok(format!("{QUORATE}.{name}")),
             Some(schema) => Ok(format!("{schema}.{name}")),
         }

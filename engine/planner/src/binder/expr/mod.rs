@@ -51,7 +51,11 @@ impl Binder<'_> {
     pub(super) fn expr(&mut self, expr: &ast::Expr) -> Result<Expr> {
         meter::keep(size_of::<Expr>());
         meter::spend(16)?;
-        stack::deeper(|| self.form(expr))
+        let bound = stack::deeper(|| self.form(expr));
+        if bound.is_ok() && self.notes_members() {
+            self.note_predicate(expr);
+        }
+        bound
     }
 
     fn form(&mut self, expr: &ast::Expr) -> Result<Expr> {

@@ -110,7 +110,7 @@ impl Binder<'_> {
     }
 
     /// The name of the function behind an operator that [`Binder::base_operator`] binds.
-    pub(super) fn operator_function(&self, symbol: &str, types: &[Type]) -> Option<&'static str> {
+    pub(in crate::binder) fn operator_function(&self, symbol: &str, types: &[Type]) -> Option<&'static str> {
         self.chosen_operator(symbol, types).map(|choice| choice.name)
     }
 

@@ -223,7 +223,12 @@ impl Binder<'_> {
     }
 
     /// Gives two or more constants of an IN list the type that they have in common with its left side, as PostgreSQL does.
-    fn unify_constants(&mut self, left: &Expr, candidates: &mut [Expr], list: &[ast::Expr]) -> Result<()> {
+    pub(in crate::binder) fn unify_constants(
+        &mut self,
+        left: &Expr,
+        candidates: &mut [Expr],
+        list: &[ast::Expr],
+    ) -> Result<()> {
         let constants: Vec<_> = candidates.iter_mut().zip(list).filter(|(it, _)| columns_of(it).is_empty()).collect();
         let types: Vec<Type> =
             [left].into_iter().chain(constants.iter().map(|it| &*it.0)).map(|it| it.ty().clone()).collect();

@@ -1,0 +1,235 @@
+//! LIKE, IN, BETWEEN and ANY for [`super::members`]. Their syntax has no place for a schema, so they are shown as operators.
+//!
+//! ```text
+//!   kept                   shown
+//!   c LIKE p               ((c) ILIKE (p))
+//!   c IN (a, b)            ((c) OPERATOR(public.=) ANY (ARRAY[(a), (b)]::public.citext[]))
+//!   c BETWEEN a AND b      ((c) OPERATOR(public.>=) (a) AND (c) OPERATOR(public.<=) (b))
+//!   t % ANY (a)            ((t) OPERATOR(public.%) ANY (a))
+//! ```
+//! The LIKE of a `citext` is the ILIKE of a `text`, which needs no schema and keeps its ESCAPE.
+
+use super::members::{MOST_OUTSIDE, comparing_extension, operand_before, operand_from};
+use super::quantified::Quantified;
+use super::strip;
+use crate::binder::Binder;
+use crate::binder::expr::operator::comparison_type;
+use crate::binder::expr::operator_schema::comparison_extension;
+use crate::binder::expr::{is_row, symmetric_bound};
+use crate::catalog::Stored;
+use crate::parser::{Outline, bytes_of};
+use quorate_types::{Type, meter};
+use sqlparser::ast::{self, Expr as E, Spanned};
+use std::ops::Range;
+
+/// How many times longer a predicate that repeats its operands may become. Nested ones double at each level.
+const MOST_GROWTH: usize = 64;
+
+/// The operators that a predicate stands for, with the schemas that they need.
+enum Form<'e> {
+    /// The words or the operator before a pattern, and the function that the pattern goes through.
+    Match { operator: String, function: Option<&'static str>, pattern: &'e E, escape: Option<&'e E> },
+    /// An operator with ANY or ALL.
+    Quantified(String),
+    /// An operator with ANY or ALL, and the type of the array that the list becomes.
+    List(String, String),
+    /// For each item of a list an operator, and the type in which it is compared.
+    Chain { items: Vec<(String, String)>, negated: bool },
+    /// For each way round the operators of the two comparisons.
+    Between { bounds: [&'e E; 2], ways: Vec<[String; 2]>, negated: bool },
+}
+
+impl Binder<'_> {
+    /// Notes the text of a bound expression, if it is a predicate with an operator that the path does not find.
+    #[cold]
+    pub(in crate::binder) fn note_predicate(&mut self, whole: &E) {
+        // The operands are bound again for their types, and their own predicates are noted already.
+        let notes = self.notes.take();
+        let found = self.form_of(whole);
+        self.notes.replace(notes);
+        if let Some((left, form)) = found {
+            meter::step(self.context.sql.len() / 16);
+            self.note_form(&Outline::of(self.context.sql), left, form);
+        }
+    }
+
+    /// The left operand and the form; `None` for all that can stay as it was written.
+    fn form_of<'e>(&mut self, whole: &'e E) -> Option<(&'e E, Form<'e>)> {
+        if let Some(Quantified { left, symbol, word, right }) = Quantified::of(whole) {
+            return Some((left, self.quantified_form(left, &symbol, word, right)?));
+        }
+        match whole {
+            E::Like { negated, any: false, expr: left, pattern, escape_char } => {
+                let ty = self.operand_type(left)?;
+                self.qualified_operator("~~", &ty, &Type::Text).filter(|_| ty.is_citext())?;
+                let operator = if *negated { "NOT ILIKE" } else { "ILIKE" }.to_owned();
+                Some((left, Form::Match { operator, function: None, pattern, escape: escape_char.as_deref() }))
+            }
+            E::SimilarTo { negated, expr: left, pattern, escape_char } => {
+                let ty = self.operand_type(left)?;
+                let operator = self.qualified_operator(if *negated { "!~" } else { "~" }, &ty, &Type::Text)?;
+                let function = Some("pg_catalog.similar_to_escape");
+                Some((left, Form::Match { operator, function, pattern, escape: escape_char.as_deref() }))
+            }
+            E::In { expr: left, target, negated, global: _ } => {
+                let (symbol, word) = if *negated { ("<>", "ALL") } else { ("=", "ANY") };
+                let form = match target {
+                    ast::InTarget::List(list) => self.list_form(left, (symbol, word), list, *negated)?,
+                    ast::InTarget::Subquery(query) => {
+                        let types = (self.operand_type(left)?, self.column_type(query)?);
+                        Form::Quantified(format!("{} {word}", self.qualified_operator(symbol, &types.0, &types.1)?))
+                    }
+                    _ => return None,
+                };
+                Some((left, form))
+            }
+            E::Between { expr: left, negated, low, high } => {
+                let bounds = [symmetric_bound(low).unwrap_or(low), high];
+                let (ty, first, second) =
+                    (self.operand_type(left)?, self.operand_type(bounds[0])?, self.operand_type(bounds[1])?);
+                self.qualified_operator(">=", &ty, &first).or_else(|| self.qualified_operator(">=", &ty, &second))?;
+                let way = |to_first, to_second| {
+                    [self.shown_comparison(to_first, &ty, &first), self.shown_comparison(to_second, &ty, &second)]
+                };
+                let ways = [way(">=", "<=")].into_iter().chain(symmetric_bound(low).map(|_| way("<=", ">="))).collect();
+                Some((left, Form::Between { bounds, ways, negated: *negated }))
+            }
+            _ => None,
+        }
+    }
+
+    fn quantified_form(&mut self, left: &E, symbol: &str, word: &str, right: &E) -> Option<Form<'static>> {
+        let element = match strip(right) {
+            E::Subquery(query) => self.column_type(query)?,
+            array => self.operand_type(array)?.element().cloned().unwrap_or(Type::Unknown),
+        };
+        let left = self.operand_type(left)?;
+        Some(Form::Quantified(format!("{} {word}", self.qualified_operator(symbol, &left, &element)?)))
+    }
+
+    fn list_form(
+        &mut self,
+        left: &E,
+        (symbol, word): (&str, &str),
+        list: &[E],
+        negated: bool,
+    ) -> Option<Form<'static>> {
+        let left = self.expr(left).ok().filter(|_| !is_row(left))?;
+        let mut items = self.exprs(list).ok()?;
+        self.unify_constants(&left, &mut items, list).ok()?;
+        let types: Vec<Type> = items.iter().map(|item| comparison_type(left.ty(), item.ty())).collect::<Option<_>>()?;
+        let of_extension = types.iter().find(|ty| comparison_extension(ty).is_some())?;
+        let operator = self.qualified_operator(symbol, of_extension, of_extension)?;
+        if *left.ty() == Type::Unknown || types.iter().all(|ty| ty == of_extension) {
+            return Some(Form::List(format!("{operator} {word}"), format!("{}[]", self.spelled(of_extension))));
+        }
+        let items = types.iter().map(|ty| (self.shown_comparison(symbol, ty, ty), self.spelled(ty))).collect();
+        Some(Form::Chain { items, negated })
+    }
+
+    /// The type of an operand that is not a row.
+    fn operand_type(&mut self, operand: &E) -> Option<Type> {
+        self.expr(operand).ok().filter(|_| !is_row(operand)).map(|bound| bound.ty().clone())
+    }
+
+    fn column_type(&mut self, query: &ast::Query) -> Option<Type> {
+        Some(self.subquery(query).ok()?.0.columns.first()?.ty.clone())
+    }
+
+    /// `OPERATOR(schema.symbol)`, if the operator between these types needs a schema.
+    fn qualified_operator(&self, symbol: &str, left: &Type, right: &Type) -> Option<String> {
+        let called = || Some(self.operator_function(symbol, &[left.clone(), right.clone()])?.split_once('.')?.0);
+        let extension = comparing_extension(symbol, left, right).or_else(called);
+        Some(self.shown_symbol(symbol.to_owned(), extension)).filter(|shown| shown != symbol)
+    }
+
+    fn shown_comparison(&self, symbol: &str, left: &Type, right: &Type) -> String {
+        self.shown_symbol(symbol.to_owned(), comparing_extension(symbol, left, right))
+    }
+
+    /// Notes one edit for the whole predicate, in place of those within its operands.
+    fn note_form(&self, outline: &Outline<'_>, left: &E, form: Form<'_>) -> Option<()> {
+        const WORDS: [&str; 9] = ["not", "like", "ilike", "similar", "to", "in", "between", "symmetric", "asymmetric"];
+        let is_word = |at: usize| WORDS.iter().any(|word| outline.is(at, word));
+        let is_symbol = |at: usize| outline.piece(at).starts_with(|it| "+-*/<>=~!@#%^&|?".contains(it));
+        let behind = outline.at_byte(bytes_of(left.span())?.end);
+        let mut places = (behind..behind + MOST_OUTSIDE).filter(|at| is_word(*at) || is_symbol(*at));
+        let (at, left) = places.find_map(|at| Some((at, operand_before(outline, left, at)?)))?;
+        let next = (at..outline.pieces.len()).find(|at| !is_word(*at))?;
+        let open = || (at..outline.pieces.len()).find(|at| outline.is(*at, "("));
+        // ESCAPE or AND stands between two operands.
+        let after = |first: &Range<usize>, tree| operand_from(outline, tree, outline.at_byte(first.end) + 1);
+        // A stored ANY has no schema and is edited each time, so parentheses must not pile up from one dump to the next.
+        let is_group = |open: usize, close: usize| outline.is(open, "(") && outline.closing(open) == close;
+        let enclosed = |bytes: &Range<usize>| {
+            let text = self.edited_part(bytes);
+            if is_group(outline.at_byte(bytes.start), outline.at_byte(bytes.end) - 1) {
+                text
+            } else {
+                format!("({text})")
+            }
+        };
+        let tested = enclosed(&left);
+        let within_limit = |bytes: usize, end: usize| (bytes <= MOST_GROWTH * (end - left.start)).then_some(end);
+        let (end, text) = match form {
+            Form::Match { operator, function, pattern, escape } => {
+                let pattern = operand_from(outline, pattern, next)?;
+                let escape = match escape {
+                    Some(escape) => Some(after(&pattern, escape)?),
+                    None => None,
+                };
+                let parts: Vec<String> = [&pattern].into_iter().chain(&escape).map(enclosed).collect();
+                let right = function.map_or_else(|| parts.join(" ESCAPE "), |it| format!("{it}({})", parts.join(", ")));
+                (escape.unwrap_or(pattern).end, format!("{tested} {operator} {right}"))
+            }
+            Form::Quantified(operator) => {
+                let right = outline.bytes(open()?..outline.closing(open()?) + 1);
+                (right.end, format!("{tested} {operator} {}", self.edited_part(&right)))
+            }
+            Form::List(operator, ty) => {
+                let items = outline.arguments(open()?).into_iter().map(|item| enclosed(&outline.bytes(item)));
+                let text = format!("{tested} {operator} (ARRAY[{}]::{ty})", Vec::from_iter(items).join(", "));
+                (outline.pieces[outline.closing(open()?)].bytes.end, text)
+            }
+            Form::Chain { items, negated } => {
+                let end = within_limit(items.len() * tested.len(), outline.pieces[outline.closing(open()?)].bytes.end)?;
+                let tests = outline.arguments(open()?).into_iter().zip(items).map(|(item, (operator, ty))| {
+                    format!("{tested} {operator} {}::{ty}", enclosed(&outline.bytes(item)))
+                });
+                (end, Vec::from_iter(tests).join(if negated { " AND " } else { " OR " }))
+            }
+            Form::Between { bounds, ways, negated } => {
+                let first = operand_from(outline, bounds[0], next)?;
+                let second = after(&first, bounds[1])?;
+                let (end, first, second) = (second.end, enclosed(&first), enclosed(&second));
+                let end = within_limit(ways.len() * (2 * tested.len() + first.len() + second.len()), end)?;
+                let tests = ways.iter().map(|[to_first, to_second]| {
+                    format!("{tested} {to_first} {first} AND {tested} {to_second} {second}")
+                });
+                let text = Vec::from_iter(tests).join(" OR ");
+                (end, if negated { format!("NOT ({text})") } else { text })
+            }
+        };
+        let is_enclosed =
+            outline.at_byte(left.start).checked_sub(1).is_some_and(|it| is_group(it, outline.at_byte(end)));
+        let text = if is_enclosed { text } else { format!("({text})") };
+        self.note(|notes| {
+            let members = notes.members.get_or_insert_default();
+            members.retain(|place, _| !(left.start..end).contains(place));
+            members.insert(outline.pieces[at].bytes.start, vec![(left.start..end, text)]);
+        });
+        Some(())
+    }
+
+    /// A part of the text with the edits that are noted within it.
+    fn edited_part(&self, bytes: &Range<usize>) -> String {
+        let mut edits = Vec::new();
+        self.note(|notes| {
+            let within = notes.members.iter().flat_map(|members| members.range(bytes.clone())).flat_map(|(_, it)| it);
+            let moved = |at: usize| at.saturating_sub(bytes.start);
+            edits.extend(within.map(|(place, text)| (moved(place.start)..moved(place.end), text.clone())));
+        });
+        edits.sort_by_key(|(place, _)| (place.start, place.end));
+        Stored::bare(self.context.sql.get(bytes.clone()).unwrap_or_default()).edited(edits).written().to_owned()
+    }
+}
