@@ -46,7 +46,7 @@ pub struct Stage {
 pub enum Unit {
     /// Ranges of a scan.
     Ranges,
-    /// Writes of a large commit.
+    /// Writes of a large commit, or those that a vector index files.
     Writes,
 }
 
@@ -103,6 +103,16 @@ impl Job {
     /// Notes how many ranges of how many a scan has finished; `None` when the scan is over.
     pub fn scans(&self, ranges: Option<(u64, u64)>) {
         *self.stage.lock() = ranges.map(|(done, total)| Stage { unit: Unit::Ranges, done, total });
+    }
+
+    /// Notes how many of its writes the job has filed in a vector index; `None` when that is over.
+    pub fn files(&self, writes: Option<(u64, u64)>) {
+        *self.stage.lock() = writes.map(|(done, total)| Stage { unit: Unit::Writes, done, total });
+    }
+
+    /// The rows that were written so far.
+    pub fn rows_written(&self) -> u64 {
+        self.rows_written.load(Relaxed)
     }
 
     /// The job's status; `None` if it is not running.

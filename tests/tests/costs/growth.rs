@@ -379,7 +379,7 @@ fn definitions_are_linear() {
     assert_linear(DEFINITIONS);
 }
 
-/// Each row is compared with all centroids, so no build is linear in its steps. Equal vectors all go to one cell, and no distance
+/// A larger index compares each row with more centroids, so no build is linear in its steps. Equal vectors all go to one cell, and no distance
 /// parts them: a split that took off one row at a time would end a cell for each row.
 #[test]
 fn equal_vectors_cost_about_as_much_as_scattered_ones() {

@@ -2,13 +2,14 @@
 
 use super::Space;
 use super::centroids::Centroids;
+use super::directory::Directory;
 use super::format::{Head, Home, List, Size, Tail};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
 use quorate_txn::Transaction;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use quorate_vector::{Sketch, code, nearest};
+use quorate_vector::{Sketch, code};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -16,8 +17,6 @@ use std::sync::Arc;
 const CELL_BYTES: u32 = 1 << 20;
 /// The ended cells that the head lists. A node that has missed more reads all centroids again.
 const MOST_ENDED: usize = 128;
-/// Sketches that one pass over the centroids serves.
-const GROUP: usize = 16;
 
 /// A cell whose tail has been read.
 #[derive(Debug, Default)]
@@ -45,6 +44,7 @@ pub(super) struct Batch<'a> {
     pub txn: &'a mut Transaction,
     pub space: &'a Space,
     pub centroids: Arc<Centroids>,
+    directory: &'a mut Directory,
     head: Head,
     cells: BTreeMap<u64, Cell>,
     /// The homes that have changed, by the keys of their rows; `None` for one that is removed.
@@ -52,8 +52,14 @@ pub(super) struct Batch<'a> {
 }
 
 impl<'a> Batch<'a> {
-    pub fn new(txn: &'a mut Transaction, space: &'a Space, head: Head, centroids: Arc<Centroids>) -> Batch<'a> {
-        Batch { txn, space, centroids, head, cells: BTreeMap::new(), homes: BTreeMap::new() }
+    pub fn new(
+        txn: &'a mut Transaction,
+        space: &'a Space,
+        head: Head,
+        centroids: Arc<Centroids>,
+        directory: &'a mut Directory,
+    ) -> Batch<'a> {
+        Batch { txn, space, centroids, directory, head, cells: BTreeMap::new(), homes: BTreeMap::new() }
     }
 
     /// Reads the tails of those cells that are not known yet.
@@ -116,9 +122,9 @@ impl<'a> Batch<'a> {
         self.centroids.get(cell).ok_or_else(|| self.space.damaged("a centroid"))
     }
 
-    /// The nearest cell for each sketch, with its tail loaded. There must be a cell, unless there is no sketch.
-    pub async fn nearest_cells(&mut self, sketches: &[Sketch]) -> Result<Vec<u64>> {
-        let places = assign(self.space, &self.centroids.sketches, sketches).await?;
+    /// A near cell for each sketch, with its tail loaded. There must be a cell, unless there is no sketch.
+    pub async fn near_cells(&mut self, sketches: &[Sketch]) -> Result<Vec<u64>> {
+        let places = self.directory.places(self.space, &self.centroids, sketches).await?;
         let cells: Option<Vec<u64>> = places.into_iter().map(|at| self.centroids.numbers.get(at).copied()).collect();
         let cells = cells.ok_or_else(|| self.space.damaged("a centroid"))?;
         self.load(cells.clone()).await?;
@@ -226,7 +232,7 @@ impl<'a> Batch<'a> {
         let is_long = |cell: &Cell| cell.is_changed && cell.added.len() + cell.gone.len() > longest;
         let long: Vec<u64> = self.cells.iter().filter(|(_, cell)| is_long(cell)).map(|(number, _)| *number).collect();
         self.load_whole(&long).await?;
-        let Batch { txn, space, centroids, mut head, cells, homes } = self;
+        let Batch { txn, space, centroids, mut head, cells, homes, .. } = self;
         for (number, cell) in cells.iter().filter(|(_, cell)| cell.is_changed) {
             let [base_key, tail_key] = space.cell_keys(*number);
             if is_long(cell) {
@@ -252,14 +258,4 @@ impl<'a> Batch<'a> {
         }
         Ok(())
     }
-}
-
-/// The position of the nearest centroid for each sketch.
-pub(super) async fn assign(space: &Space, centroids: &[Sketch], sketches: &[Sketch]) -> Result<Vec<usize>> {
-    let mut places = Vec::with_capacity(sketches.len());
-    for group in sketches.chunks(GROUP) {
-        interrupt::turn(space.steps(group.len() * centroids.len())).await?;
-        places.extend(nearest(centroids, group));
-    }
-    Ok(places)
 }

@@ -12,6 +12,7 @@
 //! |---|---|
 //! | `format.rs` | the keys and values |
 //! | `centroids.rs` | the centroids as of a head, and their cache |
+//! | `directory.rs` | a near centroid for each of many rows |
 //! | `batch.rs` | the cells and homes that one transaction of the worker changes |
 //! | `reshape.rs` | training; splitting, repairing and dissolving cells |
 //! | `worker.rs` | takes notes from the queue |
@@ -28,6 +29,7 @@
 
 mod batch;
 mod centroids;
+mod directory;
 mod due;
 mod format;
 mod reshape;

@@ -2,13 +2,14 @@
 //!
 //! Invariant: a repair moves a row only to a strictly nearer centroid and never overfills a cell, so it causes no further split.
 
-use super::batch::{Batch, assign};
+use super::batch::Batch;
+use super::directory::{assign, k_means, least};
 use super::format::{Home, Part, hash};
 use bytes::Bytes;
 use quorate_txn::Scan;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use quorate_vector::{Probe, Sketch, distances, halve, mean};
+use quorate_vector::{Probe, Sketch, distances, halve};
 use std::collections::BTreeMap;
 
 /// Sampled rows for each trained cell, and the rounds of k-means over them. More of either gains little recall.
@@ -45,19 +46,8 @@ impl Batch<'_> {
         }
         let sample: Vec<Sketch> = sample.into_values().collect();
         let count = usize::div_ceil(rows, rows_per_cell).min(most / SAMPLES);
-        let mut centroids: Vec<Sketch> = sample.iter().take(count).cloned().collect();
-        for _ in 0..ROUNDS {
-            let mut groups = vec![Vec::new(); centroids.len()];
-            for (sketch, at) in sample.iter().zip(assign(space, &centroids, &sample).await?) {
-                groups[at].push(sketch.clone());
-            }
-            centroids.clear();
-            for group in groups.iter().filter(|group| !group.is_empty()) {
-                interrupt::turn(space.steps(group.len())).await?;
-                centroids.push(mean(group));
-            }
-        }
-        for centroid in centroids {
+        let first = sample.iter().take(count).cloned().collect();
+        for centroid in k_means(space, &sample, first, ROUNDS).await? {
             interrupt::turn(space.steps(16)).await?;
             self.create(centroid);
         }
@@ -70,7 +60,7 @@ impl Batch<'_> {
             return Ok(Vec::new());
         }
         let (keys, sketches) = self.end(cell).await?;
-        let cells = self.nearest_cells(&sketches).await?;
+        let cells = self.near_cells(&sketches).await?;
         for ((key, sketch), cell) in keys.iter().zip(sketches).zip(&cells) {
             self.add(key, Home { cell: *cell, sketch })?;
         }
@@ -102,12 +92,8 @@ impl Batch<'_> {
     /// The cells that are nearest to a centroid.
     fn neighbours(&self, centroid: &Sketch) -> Vec<u64> {
         let numbers = self.centroids.numbers.iter().copied();
-        let mut cells: Vec<(f32, u64)> =
-            distances(centroid, &self.centroids.sketches).into_iter().zip(numbers).collect();
-        if cells.len() > NEIGHBOURS {
-            cells.select_nth_unstable_by(NEIGHBOURS, |a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
-        }
-        let mut nearest: Vec<u64> = cells.into_iter().take(NEIGHBOURS).map(|(_, cell)| cell).collect();
+        let cells = distances(centroid, &self.centroids.sketches).into_iter().zip(numbers);
+        let mut nearest: Vec<u64> = least(cells, NEIGHBOURS).collect();
         nearest.sort_unstable();
         nearest
     }

@@ -1,6 +1,8 @@
-//! The stored form of a vector index. The worker and searches are tested through sessions, and in the simulator.
+//! The stored form of a vector index, and its directory. The worker and searches are tested through sessions, and in the simulator.
 
 use super::Space;
+use super::centroids::Centroids;
+use super::directory::{Directory, assign};
 use super::format::{Head, Home, List, Size, Tail, hash};
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -8,7 +10,7 @@ use quorate_planner::catalog::{IndexId, TableId, VectorKey};
 use quorate_txn::TxnId;
 use quorate_types::Value;
 use quorate_types::error::SqlState;
-use quorate_vector::{Metric, Precision};
+use quorate_vector::{Metric, Point, Precision, Sketch};
 
 fn space(metric: Metric) -> Space {
     let key = VectorKey { precision: Precision::Single, metric, dimensions: 2, cell_size: 8 };
@@ -65,6 +67,27 @@ fn vectors_without_a_distance_are_noted_as_removals() {
     ] {
         assert_eq!(space(metric).holds(value), is_held);
         assert_eq!(space(metric).note(TxnId(1), b"k", Some(value)).1.is_empty(), !is_held);
+    }
+}
+
+#[tokio::test]
+async fn a_directory_finds_the_nearest_cells_as_they_come_and_go() {
+    let spiral = |at: u32, shift: f32| {
+        let (radius, angle) = ((at as f32).sqrt(), 2.4 * at as f32);
+        Point::new(Metric::L2, [shift + radius * angle.cos(), radius * angle.sin()].into_iter()).unwrap().sketch()
+    };
+    let (space, mut centroids, mut directory) = (space(Metric::L2), Centroids::default(), Directory::default());
+    // The second step leaves the groups as they are, and the third makes new ones.
+    for (ended, added, shift) in [(0..0, 400, 0.0), (0..100, 50, 25.0), (100..400, 300, 50.0)] {
+        centroids.next += ended.end - ended.start;
+        ended.for_each(|cell| centroids.remove(cell));
+        for at in 0..added {
+            centroids.push(centroids.next, spiral(at, shift));
+            centroids.next += 1;
+        }
+        let rows: Vec<Sketch> = (0..150).map(|at| spiral(at, shift + 0.3)).collect();
+        let nearest = assign(&space, &centroids.sketches, &rows).await.unwrap();
+        assert_eq!(directory.places(&space, &centroids, &rows).await.unwrap(), nearest);
     }
 }
 

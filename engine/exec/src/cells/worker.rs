@@ -4,12 +4,14 @@
 //! sees what the last has written. The lock only saves work: without it, the later of two commits fails on the head.
 
 use super::batch::Batch;
+use super::directory::Directory;
 use super::format::{Home, Part};
 use super::{Space, VectorIndexes};
 use crate::catalog::store::descriptor_key;
 use bytes::Bytes;
 use quorate_planner::catalog::{Descriptor, IndexId, TableId};
 use quorate_storage::mutation::planted;
+use quorate_txn::jobs::Job;
 use quorate_txn::{Client, Isolation, LockMode, LockWait, Scan, Transaction, TxnId, TxnOptions};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -38,14 +40,26 @@ pub(super) enum Caller {
     Node,
 }
 
-/// Puts the rows of an index that is being built into cells. The index must be in the committed catalog.
+/// Puts the rows of an index that is being built into cells. The index must be in the committed catalog. `job` shows how many of about
+/// so many `notes` are done.
 #[crate::boxed]
-pub async fn drain(client: &Client, node: &VectorIndexes, space: &Space) -> Result<()> {
-    run(client, node, space, Caller::Build).await
+pub async fn drain(client: &Client, node: &VectorIndexes, space: &Space, job: &Job, notes: u64) -> Result<()> {
+    let show = |done: u64| job.files(Some((done.min(notes), notes)));
+    show(0);
+    let ended = run(client, node, space, Caller::Build, show).await;
+    job.files(None);
+    ended
 }
 
-/// Commits batches until one has emptied the queue.
-pub(super) async fn run(client: &Client, node: &VectorIndexes, space: &Space, caller: Caller) -> Result<()> {
+/// Commits batches until one has emptied the queue. After each, `show` gets the number of notes taken so far.
+pub(super) async fn run(
+    client: &Client,
+    node: &VectorIndexes,
+    space: &Space,
+    caller: Caller,
+    show: impl Fn(u64),
+) -> Result<()> {
+    let (mut directory, mut notes) = (Directory::default(), 0);
     let options = TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() };
     let (mut began, mut last, mut failures): (Option<TxnId>, Option<Bytes>, u32) = (None, None, 0);
     loop {
@@ -53,7 +67,7 @@ pub(super) async fn run(client: &Client, node: &VectorIndexes, space: &Space, ca
         txn.set_lock_timeout((caller == Caller::Node).then_some(PATIENCE));
         let began = *began.get_or_insert(txn.read_id());
         let after = last.as_ref().filter(|_| planted("worker-keeps-cursor"));
-        let done = match batch(&mut txn, node, space, caller, after).await {
+        let done = match batch(&mut txn, node, space, caller, after, &mut directory).await {
             Ok(taken) if txn.has_writes() => txn.commit().await.map(|_| taken).map_err(Into::into),
             other => {
                 txn.rollback().await;
@@ -62,23 +76,27 @@ pub(super) async fn run(client: &Client, node: &VectorIndexes, space: &Space, ca
         };
         match done {
             Ok(None) => return Ok(()),
-            Ok(Some(key)) if caller == Caller::Build && space.numbered(&key)?.0 > began.0 => return Ok(()),
-            Ok(key) => (last, failures) = (key, 0),
+            Ok(Some((key, _))) if caller == Caller::Build && space.numbered(&key)?.0 > began.0 => return Ok(()),
+            Ok(Some((key, taken))) => (last, failures, notes) = (Some(key), 0, notes + taken as u64),
             // The next batch finds the index as this one has left it, whatever the outcome was.
-            Err(error) if (error.is_retryable() || error.is_ambiguous()) && failures < ATTEMPTS => failures += 1,
+            Err(error) if (error.is_retryable() || error.is_ambiguous()) && failures < ATTEMPTS => {
+                (directory, failures) = (Directory::default(), failures + 1);
+            }
             Err(error) => return Err(error),
         }
+        show(notes);
     }
 }
 
-/// Buffers one batch. Returns the key of its last note if more are waiting.
+/// Buffers one batch. Returns the key of its last note, and the number of its notes, if more are waiting.
 async fn batch(
     txn: &mut Transaction,
     node: &VectorIndexes,
     space: &Space,
     caller: Caller,
     after: Option<&Bytes>,
-) -> Result<Option<Bytes>> {
+    directory: &mut Directory,
+) -> Result<Option<(Bytes, usize)>> {
     let head = txn.get(&space.head_key(), Some((LockMode::Update, LockWait::Wait))).await?;
     let Some(space) = &find(txn, space.id, caller).await? else { return Ok(None) };
     let head = space.head(head.as_ref())?;
@@ -93,7 +111,7 @@ async fn batch(
         return Ok(None);
     }
     let centroids = node.centroids(txn, space, &head).await?;
-    let mut batch = Batch::new(txn, space, head, centroids);
+    let mut batch = Batch::new(txn, space, head, centroids, directory);
     if batch.centroids.numbers.is_empty() && page.pairs.iter().any(|(_, sketch)| !sketch.is_empty()) {
         batch.train(node.memory()).await?;
     }
@@ -101,7 +119,7 @@ async fn batch(
     batch.write().await?;
     page.pairs[..taken].iter().for_each(|(key, _)| txn.delete(key.to_vec()));
     let has_more = taken < page.pairs.len() || page.resume.is_some();
-    Ok(page.pairs[..taken].last().filter(|_| has_more).map(|(key, _)| key.clone()))
+    Ok(page.pairs[..taken].last().filter(|_| has_more).map(|(key, _)| (key.clone(), taken)))
 }
 
 /// The index as the catalog has it at the transaction's S; `None` if it is gone, or not for this caller.
@@ -127,7 +145,7 @@ async fn apply(batch: &mut Batch<'_>, notes: &[(Bytes, Bytes)], most_due: usize)
     let homes = batch.homes(&keys).await?;
     let left: Vec<Option<u64>> = homes.iter().map(|home| home.as_ref().map(|home| home.cell)).collect();
     batch.load(left.iter().flatten().copied().collect::<Vec<u64>>()).await?;
-    let mut cells = batch.nearest_cells(&sketches).await?.into_iter();
+    let mut cells = batch.near_cells(&sketches).await?.into_iter();
     let (mut small, mut large, mut taken) = (BTreeSet::new(), BTreeSet::new(), 0);
     for ((key, left), sketch) in keys.iter().zip(left).zip(noted) {
         if small.len() + large.len() >= most_due {

@@ -129,12 +129,14 @@ async fn build(
     let columns = Some(index.used_columns().into_iter().map(|column| column.0).collect());
     let empty_at = is_new.then(|| context.txn.read_id());
     let filler = Filler { layout: &layout, index: &layout.secondary[0], bound, columns, job: &facts.job, empty_at };
+    let written = facts.job.rows_written();
     if let Err(Failed { error, row }) = fill(client, &facts.runtime, context.env, filler).await {
         unfinished.remove().await?;
         return Err(row.map_or(error, |row| not_unique(context.env, &layout, Some(0), &row)));
     }
+    let notes = facts.job.rows_written() - written;
     if let Some(space) = &layout.secondary[0].space
-        && let Err(error) = crate::cells::drain(client, &facts.state.notes.node, space).await
+        && let Err(error) = crate::cells::drain(client, &facts.state.notes.node, space, &facts.job, notes).await
     {
         unfinished.remove().await?;
         return Err(error);
