@@ -73,6 +73,12 @@ fn equal_vectors_fill_cells_like_others() {
         assert!(first.is_sound().await);
         let (cells, _) = first.searched().await.unwrap();
         assert!((8..=40).contains(&cells), "{cells}");
+        first.run("SET ivfflat.probes = 1; SET hnsw.ef_search = 3").await;
+        let plan = first.0.query("EXPLAIN ANALYZE SELECT id FROM p ORDER BY v <-> '[1,2]' LIMIT 1").await.unwrap();
+        assert!(
+            plan.iter().any(|line| line[0].text().contains("cells=4 ")),
+            "the search does not end at the first tie"
+        );
     });
 }
 

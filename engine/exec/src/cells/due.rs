@@ -86,7 +86,7 @@ impl VectorIndexes {
 
     async fn work(self: Arc<Self>, space: Space) {
         loop {
-            let error = run(&self.client, &self, &space, Caller::Node).await.err();
+            let error = run(&self.client, &self, &space, Caller::Node, drop).await.err();
             if error.is_some() {
                 self.runtime.sleep(PAUSE).await;
             }

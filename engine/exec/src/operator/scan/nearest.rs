@@ -3,7 +3,7 @@
 //! ```text
 //!   open the nearest cells ─► read their rows by lower bound, until none can be among the best k
 //!        ▲                                   │
-//!        └─ as many cells again ◄─ the last cells brought too many of the best k, or there are not k
+//!        └─ as many cells again ◄─ the last cells brought too many rows worth reading, or there are not k
 //! ```
 //! The first batch is the best k rows, for the k that the plan expects. Each later batch is as long as all before it. The index
 //! only names rows: each is read at the statement's snapshot, filtered, and then measured.
@@ -35,6 +35,9 @@ const PURPOSE: &str = "a vector search";
 const CELLS_PER_EF: f64 = 0.6;
 /// Cells of the first round under the default settings.
 const USUAL_EFFORT: f64 = 24.0;
+/// A search ends once doubling its cells has brought at most one in so many of the rows that it has measured. These are several times
+/// as many as the best rows, so their count tells a hard query from an easy one more surely.
+const SETTLED: usize = 16;
 /// A row that is read by its key costs as much as this many rows of the exact scan.
 const KEY_PRICE: u64 = 10;
 /// Rows that a search may read, however small its index.
@@ -156,7 +159,10 @@ impl Run {
         context.env.facts.state.activity.scanned(scan, 1, 0);
         let effort = effort(&context.env.settings);
         let node = context.env.facts.state.notes.node.clone();
-        let walk = Walk::begin(&mut context.reader(), &space, &node, &value, margin(effort, nearest.share)).await?;
+        let walk = match nearest.exact_below {
+            Some(entries) if super::spans::has_fewer(entries, &scan.spans, layout, context).await? => None,
+            _ => Walk::begin(&mut context.reader(), &space, &node, &value, margin(effort, nearest.share)).await?,
+        };
         let source = match walk {
             Some(walk) => Source::Index(Box::new(Search::new(walk, effort, (scan, layout), context))),
             None => Source::Due(first),
@@ -204,14 +210,12 @@ fn effort(settings: &Settings) -> f64 {
 
 /// The standard errors by which an estimate may be too high. Under a filter each candidate costs many rows, so it is less.
 fn margin(effort: f64, share: f64) -> f32 {
-    ((1.0 + share.sqrt() / 2.0) * (effort / USUAL_EFFORT).sqrt().sqrt()) as f32
+    ((1.25 + 0.75 * share.sqrt()) * (effort / USUAL_EFFORT).sqrt().sqrt()) as f32
 }
 
 /// A row that has passed the filter and has yet to come out.
 struct Found {
     distance: f64,
-    /// The number of the round in which it was read.
-    round: usize,
     row: Row,
 }
 
@@ -220,7 +224,6 @@ struct Search {
     walk: Walk,
     effort: f64,
     opened: usize,
-    round: usize,
     /// By distance.
     found: Vec<Found>,
     /// Rows that were read, that passed the filter, and that came out.
@@ -251,7 +254,6 @@ impl Search {
             walk,
             effort,
             opened: 0,
-            round: 0,
             found: Vec::new(),
             read: 0,
             passed: 0,
@@ -271,7 +273,7 @@ impl Search {
         context: &mut Context<'_>,
     ) -> Result<Option<Vec<Row>>> {
         let allowance = (self.walk.rows() / KEY_PRICE).max(LEAST_ALLOWANCE) as usize;
-        // The round that has doubled the cells for these rows, if one has.
+        // The rows that had passed, and the last wanted distance, when the cells were last doubled for this batch.
         let mut trial = None;
         if wanted > allowance || self.given > 0 && !self.open(0, context).await? {
             return Ok(None);
@@ -298,14 +300,17 @@ impl Search {
                     self.read_rows(&keys, reading, context).await?;
                     continue;
                 }
+                // Each round may bring as many copies of one vector as the one before, and none of them is any nearer.
+                let is_tied = self.found.get(wanted).is_some_and(|next| Some(next.distance) == last);
                 let is_settled = match trial {
-                    Some(round) => self.brought(round, wanted) <= tolerated(wanted),
+                    Some((_, known)) if is_tied && known == last => true,
+                    Some((before, _)) => (self.passed - before) * SETTLED <= self.passed,
                     None => self.opened >= due.saturating_mul(2),
                 };
                 match (last, self.walk.closed()) {
                     (Some(_), closed) if closed == 0 || is_settled => break,
                     (None, 0) => return Ok(None),
-                    _ => trial = Some(self.round + 1),
+                    _ => trial = Some((self.passed, last)),
                 }
                 self.opened
             };
@@ -320,7 +325,7 @@ impl Search {
     /// Begins a round with so many more cells. Returns whether the search can go on.
     async fn open(&mut self, cells: usize, context: &mut Context<'_>) -> Result<bool> {
         let mut left = cells.min(self.walk.closed());
-        (self.opened, self.round) = (self.opened + left, self.round + 1);
+        self.opened += left;
         loop {
             let (now, entries) = (left.min(CELLS_AT_ONCE), self.walk.counts().entries);
             let goes_on = self.walk.open(&mut context.reader(), now).await?;
@@ -347,11 +352,6 @@ impl Search {
         rows.clamp(LEAST_READ, BATCH)
     }
 
-    /// How many of the best rows were read in a round.
-    fn brought(&self, round: usize, wanted: usize) -> usize {
-        self.found.iter().take(wanted).filter(|found| found.round == round).count()
-    }
-
     async fn read_rows(&mut self, keys: &[Vec<u8>], reading: Reading<'_>, context: &mut Context<'_>) -> Result<()> {
         let (scan, layout, measure) = reading;
         let values = context.reader().get_many_columns(keys, None, &layout.used).await?;
@@ -371,10 +371,9 @@ impl Search {
             self.passed += 1;
             if let Some(distance) = context.value(measure, &row).await?.as_f64().filter(|it| !it.is_nan()) {
                 self.row_memory.charge(&row, size_of::<Found>())?;
-                self.found.push(Found { distance, round: self.round, row: std::mem::take(&mut row) });
+                self.found.push(Found { distance, row: std::mem::take(&mut row) });
             }
         }
-        // The sort is stable, so a row at the distance of an earlier one does not count as brought by its round.
         self.found.sort_by(|one, other| one.distance.total_cmp(&other.distance));
         interrupt::turn(self.found.len()).await
     }
@@ -384,9 +383,4 @@ impl Search {
         let counts = self.walk.counts();
         format!("cells={} notes={} rows={}", counts.cells, counts.notes, self.read)
     }
-}
-
-/// How many of the best `wanted` rows the last round may bring: one of ten, five of a hundred.
-fn tolerated(wanted: usize) -> usize {
-    (wanted / 10).min((wanted + 10) / 20)
 }
