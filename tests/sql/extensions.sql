@@ -263,21 +263,57 @@ SELECT 1
 -- IN, LIKE, BETWEEN and ANY have no place for a schema, and become operators. The same text comes back from a second dump.
 CREATE FUNCTION bodies.tests(t text, c citext) RETURNS bool[] BEGIN ATOMIC
   SELECT ARRAY[c IN ('WORD', 'x'), c NOT IN (SELECT 'WORD'::citext), c LIKE 'W!ORD' ESCAPE '!', c NOT SIMILAR TO 'W%',
-    c BETWEEN SYMMETRIC 'X' AND 'W', c = ANY ('{WORD}'), t % ANY (ARRAY['words']), t IN ('WORD', 'x'), c IN (u, 'WORD')]
+    c BETWEEN SYMMETRIC 'X' AND 'W', c = ANY ('{WORD}'), t % ANY (ARRAY['words']), t IN ('WORD', 'x'), c IN (u, 'WORD'),
+    'WORD' IN (c, t)]
   FROM (VALUES ('x')) v (u);
 END;
 CREATE VIEW bodies.extremes AS SELECT max(c), public.min(c) FROM (VALUES ('a'::citext), ('B')) v (c)
 ----
+CREATE FUNCTION
+CREATE VIEW
 
 -- differs: the body is shown as it was written
 SET search_path = ''; SELECT pg_get_function_sqlbody('bodies.tests'::regproc)
 ----
+SET
+pg_get_function_sqlbody
+BEGIN ATOMIC
+ SELECT ARRAY[((c) OPERATOR(public.=) ANY (ARRAY[('WORD'), ('x')]::public.citext[])), ((c) OPERATOR(public.<>) ALL (SELECT 'WORD'::public.citext)), ((c) ILIKE ('W!ORD') ESCAPE ('!')), ((c) OPERATOR(public.!~) pg_catalog.similar_to_escape(('W%'))),
+    ((c) OPERATOR(public.>=) ('X') AND (c) OPERATOR(public.<=) ('W') OR (c) OPERATOR(public.<=) ('X') AND (c) OPERATOR(public.>=) ('W')), ((c) OPERATOR(public.=) ANY ('{WORD}')), ((t) OPERATOR(tools.%) ANY (ARRAY['words'])), t IN ('WORD', 'x'), ((c) = (v.u)::text OR (c) OPERATOR(public.=) ('WORD')::public.citext),
+    'WORD' IN (c, t)]
+  FROM (VALUES ('x')) v (u);
+END
+SELECT 1
+---- PostgreSQL
+SET
+pg_get_function_sqlbody  [25]
+BEGIN ATOMIC
+ SELECT ARRAY[(tests.c OPERATOR(public.=) ANY (ARRAY['WORD'::public.citext, 'x'::public.citext])), (NOT (tests.c OPERATOR(public.=) ANY ( SELECT 'WORD'::public.citext AS citext))), (tests.c OPERATOR(public.~~) like_escape('W!ORD'::text, '!'::text)), (tests.c OPERATOR(public.!~) similar_to_escape('W%'::text)), (((tests.c OPERATOR(public.>=) 'X'::public.citext) AND (tests.c OPERATOR(public.<=) 'W'::public.citext)) OR ((tests.c OPERATOR(public.>=) 'W'::public.citext) AND (tests.c OPERATOR(public.<=) 'X'::public.citext))), (tests.c OPERATOR(public.=) ANY ('{WORD}'::public.citext[])), (tests.t OPERATOR(tools.%) ANY (ARRAY['words'::text])), (tests.t = ANY (ARRAY['WORD'::text, 'x'::text])), (((tests.c)::text = v.u) OR (tests.c OPERATOR(public.=) 'WORD'::public.citext)), ('WORD'::text = ANY (ARRAY[(tests.c)::text, tests.t]))] AS "array"
+    FROM ( VALUES ('x'::text)) v(u);
+END
+SELECT 1
 
 DO $$DECLARE shown text := pg_get_functiondef('bodies.tests'::regproc);
 BEGIN EXECUTE shown; ASSERT shown = pg_get_functiondef('bodies.tests'::regproc); END$$;
 SELECT bodies.tests('word', 'word'), *, pg_get_viewdef('bodies.extremes') ~ 'public.max.*public.min' AS named FROM bodies.extremes;
 SET search_path = public, tools
 ----
+DO
+tests | max | min | named
+{t,f,t,f,t,t,f,f,t,f} | B | a | t
+SELECT 1
+SET
+
+-- A user's function of the same name does not hide the extension's aggregate.
+CREATE FUNCTION public.max(bool) RETURNS bool RETURN $1;
+SELECT public.max(c), public.max(true) FROM (VALUES ('a'::citext), ('B')) v (c);
+DROP FUNCTION public.max(bool)
+----
+CREATE FUNCTION
+max | max
+B | t
+SELECT 1
+DROP FUNCTION
 
 -- differs: the functions of extensions have no rights of their own
 REVOKE EXECUTE ON FUNCTION similarity(text, text) FROM PUBLIC

@@ -18,7 +18,7 @@ use crate::binder::expr::operator_schema::comparison_extension;
 use crate::binder::expr::{is_row, symmetric_bound};
 use crate::catalog::Stored;
 use crate::parser::{Outline, bytes_of};
-use quorate_types::{Type, meter};
+use quorate_types::{Type, common_type, meter};
 use sqlparser::ast::{self, Expr as E, Spanned};
 use std::ops::Range;
 
@@ -117,10 +117,14 @@ impl Binder<'_> {
         let left = self.expr(left).ok().filter(|_| !is_row(left))?;
         let mut items = self.exprs(list).ok()?;
         self.unify_constants(&left, &mut items, list).ok()?;
-        let types: Vec<Type> = items.iter().map(|item| comparison_type(left.ty(), item.ty())).collect::<Option<_>>()?;
+        let given: Vec<Type> = items.iter().map(|item| item.ty().clone()).collect();
+        // An untyped left side is compared with all items in the type that they have in common.
+        let common = common_type(&given, "IN").ok().filter(|_| *left.ty() == Type::Unknown);
+        let compared = |ty| comparison_type(left.ty(), common.as_ref().unwrap_or(ty));
+        let types: Vec<Type> = given.iter().map(compared).collect::<Option<_>>()?;
         let of_extension = types.iter().find(|ty| comparison_extension(ty).is_some())?;
         let operator = self.qualified_operator(symbol, of_extension, of_extension)?;
-        if *left.ty() == Type::Unknown || types.iter().all(|ty| ty == of_extension) {
+        if types.iter().all(|ty| ty == of_extension) {
             return Some(Form::List(format!("{operator} {word}"), format!("{}[]", self.spelled(of_extension))));
         }
         let items = types.iter().map(|ty| (self.shown_comparison(symbol, ty, ty), self.spelled(ty))).collect();

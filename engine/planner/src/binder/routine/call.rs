@@ -3,8 +3,10 @@
 use super::super::scope::{Level, name_parts, name_span};
 use super::super::{BindContext, Binder};
 use super::choose::{Arguments, Fit, choose};
+use crate::binder::ddl::extension::overloading;
 use crate::binder::expr::call::Call;
 use crate::binder::expr::functions;
+use crate::binder::expr::operator_schema::comparison_extension;
 use crate::binder::query::from_function::Rows;
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
@@ -168,6 +170,12 @@ impl Binder<'_> {
         let types: Vec<Type> = arguments.values.iter().map(|value| value.ty().clone()).collect();
         let rival = functions::scalar(built_in).and_then(|found| functions::choose(found, &types));
         let aggregate = functions::aggregate(built_in).and_then(|function| function.typing(&types)).map(|_| true);
+        let aggregate = aggregate.or(match (parts.as_slice(), types.as_slice()) {
+            ([schema, bare], [ty]) if comparison_extension(ty).is_some_and(|it| overloading(bare) == Some(it)) => {
+                self.has_extension_aggregate(schema, bare).then_some(false)
+            }
+            _ => None,
+        });
         let fits = choose(self.context.catalog, candidates, arguments);
         if arguments.names.is_empty() && self.extension_wins(&parts, &fits, &types) {
             return Ok(None);
