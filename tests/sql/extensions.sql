@@ -295,12 +295,14 @@ SELECT 1
 
 DO $$DECLARE shown text := pg_get_functiondef('bodies.tests'::regproc);
 BEGIN EXECUTE shown; ASSERT shown = pg_get_functiondef('bodies.tests'::regproc); END$$;
+SET pg_trgm.similarity_threshold = 0.3;
 SELECT bodies.tests('word', 'word'), *, pg_get_viewdef('bodies.extremes') ~ 'public.max.*public.min' AS named FROM bodies.extremes;
 SET search_path = public, tools
 ----
 DO
+SET
 tests | max | min | named
-{t,f,t,f,t,t,f,f,t,f} | B | a | t
+{t,f,t,f,t,t,t,f,t,f} | B | a | t
 SELECT 1
 SET
 
