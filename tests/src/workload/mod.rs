@@ -62,7 +62,7 @@ mod wide;
 
 pub use clients::{Client, Clients, Outcome, PROTOCOLS};
 
-use quorate_bench::target::{Target, TargetError};
+use quorate_bench::target::{Row, Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
@@ -164,6 +164,12 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
 /// Some value of a BIGINT key.
 fn anywhere(at: u64) -> i64 {
     i64::try_from(at).unwrap_or(0).wrapping_mul(1_000)
+}
+
+/// Whether a row of CHECK TABLE is a failure that no fault explains. Only the injected bit rot damages blocks in memory, and CHECK is
+/// right to report that until it is repaired.
+fn is_unexplained(finding: &Row) -> bool {
+    finding[2].text() == "failed" && !finding[3].text().contains("a block in memory does not match its checksum")
 }
 
 /// Runs one `ALTER TABLE ... SPLIT AT`, through any node.

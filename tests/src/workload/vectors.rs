@@ -54,7 +54,8 @@ impl Workload for Vectors {
         let kind = client.rng.random_range(0..40);
         if kind == 39 {
             let (findings, _) = client.single("CHECK TABLE point").await;
-            self.found.lock().extend(failures(&findings.unwrap_or_default()));
+            let findings = Vec::from_iter(findings.into_iter().flatten().filter(super::is_unexplained));
+            self.found.lock().extend(failures(&findings));
             return;
         }
         if kind < 10 {

@@ -6,6 +6,7 @@
 
 use super::copy::{self, Tables};
 use super::{Changes, Client, Workload};
+use crate::workload::is_unexplained;
 use parking_lot::Mutex;
 use quorate_bench::target::{Connection, Target, TargetError};
 use rand::RngExt;
@@ -106,8 +107,7 @@ impl Backup {
 
     async fn check_table(&self, connection: &mut dyn Connection, name: &str) -> Result<(), TargetError> {
         for row in connection.query(&format!("CHECK TABLE {name}")).await? {
-            // Only the injected bit rot damages blocks in memory, and CHECK is right to report it.
-            if row[2].text() == "failed" && !row[3].text().contains("a block in memory does not match its checksum") {
+            if is_unexplained(&row) {
                 self.found(format!("CHECK TABLE {name} finds {row:?}"));
             }
         }
