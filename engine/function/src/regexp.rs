@@ -1,4 +1,4 @@
-//! Functions of regular expressions.
+//! Functions of regular expressions and of other patterns.
 
 use crate::Volatility::Immutable;
 use crate::regexes::{Flags, Found, Pattern, similar_to};
@@ -15,6 +15,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("substring(text, text, text) -> text", Immutable, |c| {
         escape(c, 2).and_then(|escape| substring(c, &similar_to(c.text(1), escape)?))
     }),
+    builtin("like_escape(text, text) -> text", Immutable, |c| like_escape(c.text(0), escape(c, 1)?)),
     builtin("similar_to_escape(text, text?) -> text", Immutable, |c| {
         escape(c, 1).and_then(|escape| similar_to(c.text(0), escape)).map(text_value)
     }),
@@ -62,6 +63,20 @@ fn escape(call: &Call<'_>, index: usize) -> Result<Option<char>> {
         Some(escape) => like::escape_char(escape),
         None => Ok(Some('\\')),
     }
+}
+
+/// The pattern of LIKE with the backslash as its escape character. PostgreSQL's dumps write an ESCAPE clause as this call.
+fn like_escape(pattern: &str, escape: Option<char>) -> Result<Value> {
+    let (mut written, mut is_escaped) = (TextBuilder::default(), false);
+    written.push_changed(pattern, |piece, out| {
+        for character in piece.chars() {
+            let escapes = !is_escaped && Some(character) == escape;
+            out.extend((escapes || character == '\\' && !is_escaped).then_some('\\'));
+            out.extend((!escapes).then_some(character));
+            is_escaped = escapes;
+        }
+    })?;
+    Ok(written.finish())
 }
 
 /// The text of a group; `None` if there is no match, no such group, or it took no part.

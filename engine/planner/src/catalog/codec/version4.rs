@@ -11,7 +11,7 @@ const EXTENSIONS: &str = "btree_gin citext pg_stat_statements pg_trgm pgcrypto p
 const POLYMORPHIC: [u32; 7] = [2_277, 2_283, 2_776, 3_500, 5_077, 5_078, 5_079];
 /// The functions that these nodes lack although they have their types and extensions.
 const LATER_FUNCTIONS: &str = "_pg_char_octet_length _pg_datetime_precision _pg_index_position _pg_numeric_precision \
-    _pg_numeric_precision_radix _pg_numeric_scale _pg_truetypid _pg_truetypmod has_parameter_privilege \
+    _pg_numeric_precision_radix _pg_numeric_scale _pg_truetypid _pg_truetypmod has_parameter_privilege like_escape \
     pg_describe_object pg_get_publication_tables pg_get_replica_identity_index pgcrypto.crypt pgcrypto.gen_salt";
 
 /// Whether these nodes know all types, extensions, functions, and kinds of routines and indexes that a descriptor names.
