@@ -83,6 +83,45 @@ fn equal_vectors_fill_cells_like_others() {
 }
 
 #[test]
+fn a_search_that_begins_with_too_few_cells_opens_more() {
+    scene("", async |_, mut first, _| {
+        let vector = "ARRAY(SELECT ('x' || substr(md5(i::text), 4 * d + 1, 4))::bit(16)::int FROM generate_series(0, 7) d)::vector(8)";
+        first.run(&format!("CREATE EXTENSION vector; CREATE TABLE p AS SELECT i AS id, {vector} AS v FROM generate_series(1, 1020) i")).await;
+        first.run("CREATE TABLE asked AS SELECT * FROM p WHERE id > 1000; DELETE FROM p WHERE id > 1000").await;
+        first.run("CREATE INDEX ON p USING hnsw (v vector_l2_ops) WITH (cell_size = 16)").await;
+        let search =
+            "SELECT q.id AS query, n.id FROM asked q, LATERAL (SELECT id FROM p ORDER BY v <-> q.v LIMIT 10) n";
+        first.run(&format!("SET enable_indexscan = off; CREATE TABLE nearest AS {search}")).await;
+        first.run("RESET enable_indexscan; SET enable_seqscan = off; SET hnsw.ef_search = 3").await;
+        let found = first.number(&format!("SELECT count(*) FROM ({search} INTERSECT TABLE nearest) found")).await;
+        assert!((190..200).contains(&found), "{found} of 200");
+    });
+}
+
+#[test]
+fn a_build_shows_its_progress_through_the_rows_that_it_holds() {
+    scene("", async |_, mut first, mut second| {
+        first.create_points().await;
+        first.run(&points(1, 99)).await;
+        let mut shown = Vec::new();
+        let watch = async {
+            loop {
+                let jobs = second.0.query("SELECT done, total FROM quorate.jobs WHERE unit = 'writes'").await.unwrap();
+                shown.extend(jobs.iter().map(|job| (job[0].int(), job[1].int())));
+                sleep(Duration::from_millis(1)).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = first.run("CREATE INDEX CONCURRENTLY ON p USING hnsw (v vector_l2_ops) WITH (cell_size = 8) WHERE id < 40") => {}
+            () = watch => {}
+        }
+        shown.dedup();
+        assert_eq!(shown, [(0, 40), (16, 40), (32, 40)]);
+    });
+}
+
+#[test]
 fn a_restored_index_gets_its_cells_before_the_first_search() {
     scene("", async |_, mut first, _| {
         first.create_points().await;

@@ -8,8 +8,8 @@ use bytes::Bytes;
 use proptest::prelude::*;
 use quorate_planner::catalog::{IndexId, TableId, VectorKey};
 use quorate_txn::TxnId;
-use quorate_types::Value;
 use quorate_types::error::SqlState;
+use quorate_types::{Value, interrupt};
 use quorate_vector::{Metric, Point, Precision, Sketch};
 
 fn space(metric: Metric) -> Space {
@@ -70,12 +70,27 @@ fn vectors_without_a_distance_are_noted_as_removals() {
     }
 }
 
+/// Points that cover a disc evenly.
+fn spiral(at: u32, shift: f32) -> Sketch {
+    let (radius, angle) = ((at as f32).sqrt(), 2.4 * at as f32);
+    Point::new(Metric::L2, [shift + radius * angle.cos(), radius * angle.sin()].into_iter()).unwrap().sketch()
+}
+
+#[tokio::test]
+async fn a_directory_measures_a_small_part_of_the_centroids() {
+    let (space, mut centroids, mut directory) = (space(Metric::L2), Centroids::default(), Directory::default());
+    (0..3_600).for_each(|at| centroids.push(at.into(), spiral(at, 0.0)));
+    centroids.next = 3_600;
+    let rows: Vec<Sketch> = (0..400).map(|at| spiral(9 * at, 0.3)).collect();
+    directory.places(&space, &centroids, &rows).await.unwrap();
+    let before = interrupt::spent();
+    directory.places(&space, &centroids, &rows).await.unwrap();
+    let (steps, of_all) = (interrupt::spent() - before, space.steps(3_600 * rows.len()) as u64);
+    assert!((of_all / 10..of_all / 4).contains(&steps), "{steps} of {of_all}");
+}
+
 #[tokio::test]
 async fn a_directory_finds_the_nearest_cells_as_they_come_and_go() {
-    let spiral = |at: u32, shift: f32| {
-        let (radius, angle) = ((at as f32).sqrt(), 2.4 * at as f32);
-        Point::new(Metric::L2, [shift + radius * angle.cos(), radius * angle.sin()].into_iter()).unwrap().sketch()
-    };
     let (space, mut centroids, mut directory) = (space(Metric::L2), Centroids::default(), Directory::default());
     // The second step leaves the groups as they are, and the third makes new ones.
     for (ended, added, shift) in [(0..0, 400, 0.0), (0..100, 50, 25.0), (100..400, 300, 50.0)] {

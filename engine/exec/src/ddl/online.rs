@@ -129,14 +129,15 @@ async fn build(
     let columns = Some(index.used_columns().into_iter().map(|column| column.0).collect());
     let empty_at = is_new.then(|| context.txn.read_id());
     let filler = Filler { layout: &layout, index: &layout.secondary[0], bound, columns, job: &facts.job, empty_at };
-    let written = facts.job.rows_written();
-    if let Err(Failed { error, row }) = fill(client, &facts.runtime, context.env, filler).await {
-        unfinished.remove().await?;
-        return Err(row.map_or(error, |row| not_unique(context.env, &layout, Some(0), &row)));
-    }
-    let notes = facts.job.rows_written() - written;
+    let held = match fill(client, &facts.runtime, context.env, filler).await {
+        Ok(held) => held,
+        Err(Failed { error, row }) => {
+            unfinished.remove().await?;
+            return Err(row.map_or(error, |row| not_unique(context.env, &layout, Some(0), &row)));
+        }
+    };
     if let Some(space) = &layout.secondary[0].space
-        && let Err(error) = crate::cells::drain(client, &facts.state.notes.node, space, &facts.job, notes).await
+        && let Err(error) = crate::cells::drain(client, &facts.state.notes.node, space, &facts.job, held).await
     {
         unfinished.remove().await?;
         return Err(error);
@@ -235,12 +236,13 @@ impl<E: Into<Error>> From<E> for Failed {
     }
 }
 
-/// Writes the entries of all rows.
-async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Filler<'_>) -> Result<(), Failed> {
+/// Writes the entries of all rows. Returns the number of rows that the index holds.
+async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Filler<'_>) -> Result<u64, Failed> {
     // Of two batches, one is read while a task commits the other, on another processor if there is one.
     let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
     // Adapts to the traffic on the table, so that few large batches are wasted.
     let mut most = LARGE_BATCH;
+    let mut held = 0;
     let mut committing: Option<(BackfillBatch, AbortOnDropHandle<Result<(), TxnError>>)> = None;
     while !todo.is_empty() || committing.is_some() {
         interrupt::turn(1).await?;
@@ -254,6 +256,7 @@ async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Fil
             match commit.await.map_err(|error| Error::internal(format!("a commit of index entries ended: {error}")))? {
                 Ok(()) => {
                     filler.job.wrote(batch.rows);
+                    held += batch.held;
                     most += batch.size / 4;
                 }
                 Err(TxnError::Retry(_) | TxnError::TooOld { .. }) => {
@@ -277,7 +280,7 @@ async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Fil
             (Ok(None), _) => {}
         }
     }
-    Ok(())
+    Ok(held)
 }
 
 /// Rows of `span` whose entries are written by one transaction.
@@ -285,6 +288,8 @@ struct BackfillBatch {
     span: Span,
     size: u64,
     rows: usize,
+    /// The rows that the index holds.
+    held: u64,
 }
 
 struct Filler<'j> {
@@ -311,7 +316,7 @@ impl Filler<'_> {
         let mut txn = client.begin(options).await?;
         let (mut rest, mut count, mut bytes) = (Some(span.clone()), 0, 0);
         let (mut keys, mut rows) = (Vec::new(), Vec::new());
-        let mut unwritten = 0;
+        let (mut unwritten, mut held) = (0, 0);
         while let Some(next) = rest.take_if(|_| count < size && bytes < BATCH_BYTES) {
             let limit = (size <= SMALL_BATCH).then_some(size - count);
             let Page { mut pairs, resume } = txn.scan(Scan { limit, looks_only: true, ..Scan::all(next) }).await?;
@@ -331,23 +336,30 @@ impl Filler<'_> {
                 keys.extend((count <= SMALL_BATCH).then(|| Span::point(&key)));
             }
             if unwritten >= SORTED_BYTES {
-                bytes += self.write(&mut txn, env, std::mem::take(&mut rows)).await?;
+                bytes += self.write(&mut txn, env, std::mem::take(&mut rows), &mut held).await?;
                 unwritten = 0;
             }
         }
-        self.write(&mut txn, env, rows).await?;
+        self.write(&mut txn, env, rows, &mut held).await?;
         let span = Span::new(span.start, rest.as_ref().map_or(span.end, |rest| rest.start.clone()));
         for relied in if count <= SMALL_BATCH { keys } else { vec![span.clone()] } {
             txn.must_stay_valid(relied, &self.columns);
         }
-        Ok((txn, BackfillBatch { rows: count as usize, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
+        Ok((txn, BackfillBatch { rows: count as usize, held, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
     }
 
-    /// Buffers the entries of rows; returns their bytes.
-    async fn write(&self, txn: &mut Transaction, env: &mut Env, mut rows: Vec<Row>) -> Result<usize, Failed> {
+    /// Buffers the entries of rows, and adds the rows that have any to `held`; returns the bytes of the entries.
+    async fn write(
+        &self,
+        txn: &mut Transaction,
+        env: &mut Env,
+        mut rows: Vec<Row>,
+        held: &mut u64,
+    ) -> Result<usize, Failed> {
         let catalog = env.facts.catalog.clone();
         compute(env, &catalog, self.layout, &self.bound, &mut rows).await?;
         rows.retain(|row| self.index.holds(row));
+        *held += rows.len() as u64;
         let (mut entries, mut pair) = (WriteBatch::default(), Default::default());
         for row in &rows {
             if self.index.set_entry(&mut pair, &self.layout.primary, row) {
