@@ -59,12 +59,14 @@ def exact(bench: Bench) -> None:
 
 
 PARTS = {"exact": exact, "build": indexed.build, "fill": indexed.fill, "sorted": indexed.load_sorted, "replace": indexed.replace}
+USUAL_PARTS = list(PARTS)
+PARTS["large"] = indexed.large
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("vectors", type=Path, help="the output of embed.py")
-    parser.add_argument("parts", nargs="*", help=f"of {', '.join(PARTS)}; all by default")
+    parser.add_argument("parts", nargs="*", help=f"of {', '.join(PARTS)}; all but the last by default")
     for system in "--pgvector", "--quorate":
         parser.add_argument(system, nargs=2, metavar=("URL", "PID"), required=True)
     parser.add_argument("--rows", type=int, help="all by default")
@@ -77,7 +79,7 @@ def main() -> None:
     pgvector, quorate = Pgvector(options.pgvector[0], int(options.pgvector[1])), Server(options.quorate[0], int(options.quorate[1]))
     bench = Bench(pgvector, quorate, rows[: options.rows], queries[: options.queries])
     print(f"{len(bench.rows)} rows of {rows.shape[1]} dimensions, {len(bench.queries)} queries")
-    for part in options.parts or PARTS:
+    for part in options.parts or USUAL_PARTS:
         PARTS[part](bench)
 
 

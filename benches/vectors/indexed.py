@@ -20,6 +20,8 @@ FILTERED_QUERIES = 100
 CREATE_INDEX = "CREATE INDEX nearest ON items USING hnsw (embedding vector_cosine_ops)"
 # Rows of one transaction, while a table is filled or its rows are replaced.
 BATCH = 1000
+# The large table has so many times the rows.
+LARGE = 10
 
 
 class Point(NamedTuple):
@@ -169,3 +171,21 @@ def replace(bench: Bench) -> None:
     built(bench, server, rows[: 2 * third])
     took, ids = time_with_index(server, work), np.arange(third, 3 * third)
     Search(bench.queries, rows[ids], ids).curves(f"after {third} of {2 * third} rows were replaced in {took.elapsed:.1f} s", [server])
+
+
+def large(bench: Bench) -> None:
+    """Each row and query is the mean of two embeddings. Such vectors form no topics, so they are harder to search than real ones."""
+    server, random = bench.quorate, np.random.RandomState(0)
+
+    def mixed(vectors: np.ndarray) -> np.ndarray:
+        sums = vectors + random.permutation(vectors)
+        return sums / np.linalg.norm(sums, axis=1, keepdims=True)
+
+    rows = np.concatenate([mixed(bench.rows) for _ in range(LARGE)])
+    create(bench, server)
+    for start in range(0, len(rows), 10 * BATCH):
+        server.load(rows[start : start + 10 * BATCH], "vector", start)
+    server.settle()
+    took = time_with_index(server, lambda: server.run(CREATE_INDEX))
+    search = Search(mixed(bench.queries)[:FILTERED_QUERIES], rows, np.arange(len(rows)))
+    search.curves(f"{len(rows)} rows, indexed in {took.shown(1, 1)} s", [server])
