@@ -339,3 +339,86 @@ DROP FUNCTION IF EXISTS similarity(date)
 ----
 NOTICE: function similarity(date) does not exist, skipping
 DROP FUNCTION
+
+-- Definitions keep their extension's functions when another schema takes the old name, with a function of its own.
+CREATE TABLE bodies.spelled (a text CHECK (tools.similarity(a, 'x') < 1), b real DEFAULT tools.similarity('a', 'b'),
+  c text CHECK (similarity(c, 'x') < 1), d citext CHECK (d LIKE 'A#%%' ESCAPE '#' AND a OPERATOR(tools.<->) 'x' > 0));
+CREATE VIEW bodies.near AS SELECT a OPERATOR(tools.<->) 'x' AS far, tools.show_trgm(a) FROM (SELECT 'a'::text AS a) v, tools.similarity(a, a) s;
+CREATE FUNCTION bodies.far(a text) RETURNS real RETURN (a OPERATOR(tools.<->) 'x') + tools.similarity(a, 'x');
+ALTER SCHEMA tools RENAME TO "Kit"; CREATE SCHEMA tools; SET search_path = tools, "Kit", public;
+CREATE FUNCTION tools.similarity(text, text) RETURNS real IMMUTABLE RETURN 0;
+ALTER TABLE bodies.spelled ALTER a TYPE varchar, ALTER c TYPE varchar
+----
+CREATE TABLE
+CREATE VIEW
+CREATE FUNCTION
+ALTER SCHEMA
+CREATE SCHEMA
+SET
+CREATE FUNCTION
+ALTER TABLE
+
+INSERT INTO bodies.spelled (c) VALUES ('x')
+----
+ERROR 23514: new row for relation "spelled" violates check constraint "spelled_c_check"
+DETAIL: Failing row contains (null, 0, x, null).
+
+INSERT INTO bodies.spelled (a, d) VALUES ('x', 'a%')
+----
+ERROR 23514: new row for relation "spelled" violates check constraint "spelled_a_check"
+DETAIL: Failing row contains (x, 0, null, a%).
+
+SET search_path = '';
+SELECT conname, pg_get_constraintdef(oid) ~ '"Kit".similarity|(ILIKE|OPERATOR\(public.~~\)).*"Kit".<->' AS named
+FROM pg_constraint WHERE conrelid = 'bodies.spelled'::regclass AND contype = 'c' ORDER BY 1;
+SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = 'bodies.spelled'::regclass;
+SELECT pg_get_viewdef('bodies.near');
+SELECT pg_get_function_sqlbody('bodies.far'::regproc) ~ '"Kit".<->.*"Kit".similarity' AS named
+----
+SET
+conname | named
+spelled_a_check | t
+spelled_c_check | t
+spelled_check | t
+SELECT 3
+pg_get_expr
+"Kit".similarity('a'::text, 'b'::text)
+SELECT 1
+pg_get_viewdef
+ SELECT (v.a OPERATOR("Kit".<->) 'x'::text) AS far,
+    "Kit".show_trgm(v.a) AS show_trgm
+   FROM ( SELECT 'a'::text AS a) v,
+    LATERAL "Kit".similarity(v.a, v.a) s(s);
+SELECT 1
+named
+t
+SELECT 1
+
+-- An alias is no call.
+CREATE VIEW bodies.aliased AS WITH a AS (SELECT 1), similarity(n) AS (SELECT 2) SELECT n FROM similarity;
+DO $$BEGIN EXECUTE 'CREATE OR REPLACE VIEW bodies.aliased AS ' || pg_get_viewdef('bodies.aliased'); END$$
+----
+CREATE VIEW
+DO
+
+-- A new type gives a check its own operators, not those that a dump shows.
+CREATE TABLE bodies.retyped (c public.citext CHECK (c IN ('A', 'B') AND c SIMILAR TO '%'));
+ALTER TABLE bodies.retyped ALTER c TYPE text
+----
+CREATE TABLE
+ALTER TABLE
+
+-- differs: PostgreSQL lets the overload take over
+CREATE TABLE bodies.taken (c text CHECK ("Kit".show_trgm(c) <> '{}'));
+CREATE FUNCTION "Kit".show_trgm(int) RETURNS text[] IMMUTABLE RETURN ARRAY['taken'];
+ALTER TABLE bodies.taken ALTER c TYPE int USING 1
+----
+CREATE TABLE
+CREATE FUNCTION
+ERROR 42725: function "show_trgm" would replace that of an extension in a check constraint or index
+POSITION: 188
+HINT: Drop the constraint or index, and add it again afterwards.
+---- PostgreSQL
+CREATE TABLE
+CREATE FUNCTION
+ALTER TABLE

@@ -261,14 +261,14 @@ count
 SELECT 1
 
 -- In a schema of its own, definitions name it, and its use needs a right.
-CREATE SCHEMA ext; CREATE EXTENSION vector SCHEMA ext; ALTER TABLE t ADD v ext.vector(2); CREATE VIEW mean AS SELECT avg(v) <-> '[1,2]' AS d FROM t; SELECT pg_get_viewdef('mean')
+CREATE SCHEMA ext; CREATE EXTENSION vector SCHEMA ext; ALTER TABLE t ADD v ext.vector(2); CREATE VIEW mean AS SELECT avg(v) <-> '[1,2]'::vector(2) AS d FROM t; SELECT pg_get_viewdef('mean')
 ----
 CREATE SCHEMA
 CREATE EXTENSION
 ALTER TABLE
 CREATE VIEW
 pg_get_viewdef
- SELECT (ext.avg(t.v) OPERATOR(ext.<->) '[1,2]'::ext.vector) AS d
+ SELECT (ext.avg(t.v) OPERATOR(ext.<->) '[1,2]'::ext.vector(2)) AS d
    FROM t;
 SELECT 1
 

@@ -23,7 +23,7 @@ SELECT i, ARRAY[i, i % 5 - 2, 0.25], ARRAY[i, 1, 0.1]::vector, ROW('m', '[1,2.5]
 CREATE VIEW summary AS SELECT id % 2 AS odd, avg(v) AS mean, sum(h) AS total, sum(id) AS ids FROM items GROUP BY 1;
 CREATE VIEW nearest AS
 SELECT id, v <=> '[1,2,3]' AS cosine, (v <#> h) + 1 AS product, v <+> p AS taxi, (v + v) || v AS longer, v::real[] AS numbers,
-    subvector(v, 2, 1) AS part, binary_quantize(v) <~> '101' AS bits, v > '[3]' AS later
+    subvector(v, 2, 1) AS part, binary_quantize(v) <~> '101' AS bits, v > '[3]' AS later, '[1,2]'::vector(2) AS sized
 FROM items ORDER BY v <-> '[7,0,0]', id LIMIT 3;
 CREATE FUNCTION closest(q vector) RETURNS int LANGUAGE sql STABLE SET search_path = public, ext
 AS 'SELECT id FROM items ORDER BY v <-> q, id LIMIT 1';

@@ -82,7 +82,7 @@ pub async fn rename(writer: &mut Writer<'_, '_>, before: &Arc<CatalogView>, data
         let defaults = renamed.columns.iter_mut().filter_map(|column| column.default.as_mut());
         let checks = renamed.checks.iter_mut().map(|check| &mut check.expression);
         for text in defaults.chain(checks).filter(|text| text.is_bare()) {
-            let named = text.sql(before, before.table(table.id).map(Arc::as_ref));
+            let named = text.sql(before, database, before.table(table.id).map(Arc::as_ref));
             *text = Stored::bare(retold_where_known(&named, &from, &to));
         }
         if renamed != *table {

@@ -32,7 +32,7 @@ pub fn shown_expression(env: &Env, expression: ShownExpression<'_>) -> String {
 
 /// The default or generation expression of a column, unless it is implicit.
 pub fn shown_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
-    let text = &column.shown_default()?.sql(&env.facts.catalog, Some(table));
+    let text = &column.shown_default()?.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     let table = Some(table).filter(|_| column.generated);
     Some(shown_expression(env, ShownExpression { text, table, target: Some(&column.ty), pretty: false }))
 }
@@ -40,7 +40,7 @@ pub fn shown_default(env: &Env, table: &Table, column: &Column) -> Option<String
 /// The default of a column in the form of `pg_attrdef.adbin`, which `pg_get_expr` can print. Only a literal depends on
 /// the column's type.
 pub fn kept_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
-    let text = &column.shown_default()?.sql(&env.facts.catalog, Some(table));
+    let text = &column.shown_default()?.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     let quoted = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
     if text.eq_ignore_ascii_case("null") || quoted.is_some_and(|inner| !inner.replace("''", "").contains('\'')) {
         return Some(format!(
@@ -57,13 +57,13 @@ pub fn kept_default(env: &Env, table: &Table, column: &Column) -> Option<String>
 
 /// The condition of a check.
 pub fn shown_check(env: &Env, table: &Table, check: &Check, pretty: bool) -> String {
-    let text = &check.expression.sql(&env.facts.catalog, Some(table));
+    let text = &check.expression.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     shown_expression(env, ShownExpression { text, table: Some(table), target: Some(&Type::Bool), pretty })
 }
 
 /// The columns that a check looks at, in the order in which it names them.
 pub fn check_columns(env: &Env, table: &Table, check: &Check) -> Vec<ColumnId> {
-    let text = &check.expression.sql(&env.facts.catalog, Some(table));
+    let text = &check.expression.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     let expression = ShownExpression { text, table: Some(table), target: None, pretty: false };
     expression.columns(&env.facts.catalog, &env.facts.search_path)
 }

@@ -77,7 +77,7 @@ pub fn key_types(catalog: &CatalogView, table: &Table, index: &Index) -> Vec<Typ
 
 /// An expression or the predicate of an index.
 pub fn shown_stored(env: &Env, table: &Table, stored: &Stored, pretty: bool) -> String {
-    let text = &stored.sql(&env.facts.catalog, Some(table));
+    let text = &stored.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     shown_expression(env, ShownExpression { text, table: Some(table), target: None, pretty })
 }
 

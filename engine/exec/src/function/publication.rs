@@ -46,7 +46,7 @@ pub fn column_numbers(entry: &ListedTable) -> Value {
 /// The row filter in a form that `pg_get_expr` can print; NULL without one.
 pub fn kept_filter(env: &Env, table: &Table, entry: &ListedTable) -> Value {
     let Some(filter) = &entry.filter else { return Value::Null };
-    match filter.sql(&env.facts.catalog, Some(table)) {
+    match filter.sql(&env.facts.catalog, env.facts.database_id, Some(table)) {
         kept if ShownExpression::can_be_shown_twice(&kept) => text_value(shown_stored(env, table, filter, false)),
         kept => text_value(kept.into_owned()),
     }

@@ -24,7 +24,8 @@ pub fn routine_definition(env: &Env, routine: &Routine, part: FunctionPart) -> O
 /// The default of a parameter.
 pub fn parameter_default(env: &Env, parameter: &Parameter) -> Option<String> {
     let catalog = &env.facts.catalog;
-    let (text, ty) = (parameter.default.as_ref()?.sql(catalog, None), catalog.declared_type(parameter.ty));
+    let (text, ty) =
+        (parameter.default.as_ref()?.sql(catalog, env.facts.database_id, None), catalog.declared_type(parameter.ty));
     Some(shown_expression(env, ShownExpression { text: &text, table: None, target: ty.as_ref(), pretty: false }))
 }
 
@@ -109,7 +110,7 @@ fn traits(routine: &Routine) -> String {
 
 /// The WHEN of a trigger.
 pub fn trigger_condition(env: &Env, table: &Table, trigger: &Trigger, pretty: bool) -> Option<String> {
-    let text = &trigger.condition.as_ref()?.sql(&env.facts.catalog, Some(table));
+    let text = &trigger.condition.as_ref()?.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     let shown = ShownExpression { text, table: Some(table), target: Some(&Type::Bool), pretty };
     Some(shown.write_for_trigger(&env.facts.catalog, &env.facts.search_path, &env.types))
 }

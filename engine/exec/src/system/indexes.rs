@@ -40,7 +40,8 @@ fn indexes(rows: &mut Rows<'_>, table: &Table) {
             oid(if key.collate { key.collation } else { system::form(ty).collation })
         };
         let numbers = index.columns.iter().map(|key| key.column).chain(index.include.iter().copied());
-        let shown = |stored: &Stored| match stored.sql(&rows.env.facts.catalog, Some(table)) {
+        let shown = |stored: &Stored| match stored.sql(&rows.env.facts.catalog, rows.env.facts.database_id, Some(table))
+        {
             kept if ShownExpression::can_be_shown_twice(&kept) => shown_stored(rows.env, table, stored, false),
             kept => kept.to_string(),
         };
@@ -186,7 +187,7 @@ fn constraints(rows: &mut Rows<'_>, table: &Table) {
             let ids = check_columns(rows.env, table, check);
             if ids.is_empty() { Value::Null } else { columns(ids.into_iter()) }
         });
-        let expression = text(check.expression.sql(&rows.env.facts.catalog, Some(table)));
+        let expression = text(check.expression.sql(&rows.env.facts.catalog, rows.env.facts.database_id, Some(table)));
         let validated = check.validated;
         constraint(rows, table, Constraint { validated, expression, ..plain(check.id, &check.name, 'c', named) });
     }

@@ -91,7 +91,7 @@ fn constraint_rows(rows: &mut Rows<'_>, known: &UserType) {
 
 /// The default of a domain as the session would write it.
 pub fn domain_default(env: &Env, domain: &UserType) -> Option<String> {
-    let text = domain.shown_default()?.sql(&env.facts.catalog, None);
+    let text = domain.shown_default()?.sql(&env.facts.catalog, env.facts.database_id, None);
     let target = Some(domain.ty.base());
     Some(shown_expression(env, ShownExpression { text: &text, table: None, target, pretty: false }))
 }
@@ -99,7 +99,7 @@ pub fn domain_default(env: &Env, domain: &UserType) -> Option<String> {
 /// The condition of a domain's constraint as the session would write it.
 pub fn domain_condition(env: &Env, domain: &UserType, check: &DomainCheck, pretty: bool) -> String {
     let table = domain.value_table();
-    let text = check.condition.sql(&env.facts.catalog, Some(&table));
+    let text = check.condition.sql(&env.facts.catalog, env.facts.database_id, Some(&table));
     shown_expression(env, ShownExpression { text: &text, table: Some(&table), target: Some(&Type::Bool), pretty })
 }
 

@@ -74,7 +74,11 @@ fn named_in(text: &str, table: &Table, catalog: &CatalogView) -> Vec<Object> {
 pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
     let own = |column: ColumnId| Object::column(table.id.0, column);
     let of_text = |user: Object, text: &Stored| -> Vec<Dependency> {
-        let named = if text.is_bare() { named_in(&text.sql(catalog, Some(table)), table, catalog) } else { Vec::new() };
+        let named = if text.is_bare() {
+            named_in(text.current(catalog, Some(table)).written(), table, catalog)
+        } else {
+            Vec::new()
+        };
         uses_of_sql(user, text).chain(named.into_iter().map(|used| user.uses(used, Tie::Normal))).collect()
     };
     let mut edges = table.view.as_ref().map(|view| of_text(Object::whole(table.id.0), &view.query)).unwrap_or_default();

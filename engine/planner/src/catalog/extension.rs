@@ -145,6 +145,15 @@ impl Extension {
     }
 }
 
+/// The extension that has an aggregate of this built-in name for its own types.
+pub(crate) fn overloading(aggregate: &str) -> Option<&'static str> {
+    match aggregate {
+        "avg" | "sum" => Some("vector"),
+        "min" | "max" => Some("citext"),
+        _ => None,
+    }
+}
+
 impl CatalogView {
     /// The extension of this name, if the database has it.
     pub fn extension(&self, database: DatabaseId, name: &str) -> Option<&Arc<Extension>> {
@@ -164,6 +173,19 @@ impl CatalogView {
             .and_then(|schema| self.schema_name(schema))
             .map(|name| format!("{}.", quote_ident(name)))
             .unwrap_or_default()
+    }
+
+    /// The schema of an installed extension, as SQL.
+    pub fn extension_schema(&self, database: DatabaseId, extension: &str) -> Option<String> {
+        self.schema_name(self.extension(database, extension)?.schema).map(quote_ident)
+    }
+
+    /// Like [`CatalogView::qualifier`], for the call of a function. It is also needed where a user's routine could capture the call.
+    pub fn call_qualifier(&self, path: &SearchPath, extension: &str, function: &str) -> String {
+        match self.extension_schema(path.database, extension) {
+            Some(schema) if !self.routines_named(path, None, function).is_empty() => format!("{schema}."),
+            _ => self.qualifier(path, extension),
+        }
     }
 
     /// The type that an extension has put into a schema under this name.

@@ -5,12 +5,17 @@
 //!   for a dump    public.norm((name)::text) <> 'medium' AND lower(name) = (home).code
 //! ```
 //! Arguments get casts only if the routine is overloaded.
+//!
+//! The functions of extensions have no references, and the binder ignores the schema before them. That schema may have been renamed, and
+//! its old name may now belong to another role, so it is never spelled as it was written.
 
+use super::extension::overloading;
 use super::names::spelled_name;
 use super::routine::{Mode, Routine};
 use super::stored::{Name, NameRef, quoted};
 use super::{
-    CatalogView, ColumnId, RoleId, SchemaId, SearchPath, Stored, Table, TableId, definition, quote_ident, system,
+    CatalogView, ColumnId, DatabaseId, RoleId, SchemaId, SearchPath, Stored, Table, TableId, definition, quote_ident,
+    system,
 };
 use crate::parser::Outline;
 use quorate_types::{ObjectKind, Type};
@@ -25,11 +30,11 @@ const MAX_LISTED: usize = 16 << 20;
 
 impl Stored {
     /// The text with the current names and their schemas. `table` is the table that stores it.
-    pub fn sql(&self, catalog: &CatalogView, table: Option<&Table>) -> Cow<'_, str> {
-        if self.places().is_empty() {
+    pub fn sql(&self, catalog: &CatalogView, database: DatabaseId, table: Option<&Table>) -> Cow<'_, str> {
+        if self.is_bare() {
             return self.with_schemas(catalog, table);
         }
-        let mut edits = self.respelling(catalog, None);
+        let mut edits = self.respelling(catalog, database, None);
         edits.extend(table.into_iter().flat_map(|table| self.own_names(table)));
         edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
         Cow::Owned(self.edited(edits).written().to_owned())
@@ -61,10 +66,14 @@ impl Stored {
     }
 
     /// The edits for its types, routines, attributes and constants, in no order. Schemas are left out where `path` needs none.
-    pub fn respelling(&self, catalog: &CatalogView, path: Option<&SearchPath>) -> Edits {
-        let (mut edits, mut outline) = (Edits::new(), None);
+    pub fn respelling(&self, catalog: &CatalogView, database: DatabaseId, path: Option<&SearchPath>) -> Edits {
+        let (mut edits, mut outline) = (self.extension_calls(catalog, database, path.is_none()), None);
+        let empty = SearchPath::new(database, Vec::new());
         for NameRef { bytes, name } in self.places() {
-            edits.extend(name.spelled(catalog, path).map(|text| (bytes.clone(), text)));
+            let is_of_extension = matches!(name, Name::Type(oid) | Name::Cast(oid)
+                if Type::from_oid(*oid, -1).is_some_and(|ty| ty.extension().is_some()));
+            let spelled = name.spelled(catalog, path.or(is_of_extension.then_some(&empty)));
+            edits.extend(spelled.map(|text| (bytes.clone(), text)));
             if let Name::Routine(id) = name
                 && let Some(routine) = catalog.routine(*id).filter(|routine| catalog.has_rivals(path, routine))
             {
@@ -74,6 +83,39 @@ impl Stored {
         }
         edits
     }
+
+    /// The edits that put its extension's current schema before a call that has a schema. In an expression, which has no aliases that
+    /// look like calls, also before one that a user's routine could capture.
+    fn extension_calls(&self, catalog: &CatalogView, database: DatabaseId, is_expression: bool) -> Edits {
+        if self.is_bare() || catalog.extensions(database).next().is_none() {
+            return Edits::new();
+        }
+        let (outline, places) = (Outline::of(self.written()), self.places());
+        let edit = |at: usize| {
+            let (name, start) = (outline.name(at)?, outline.pieces[at].bytes.start);
+            let declaring = quorate_function::extension::declaring(&name).map(|(extension, _)| extension.name);
+            let schema = catalog.extension_schema(database, declaring.or_else(|| overloading(&name))?)?;
+            let next = places.get(places.partition_point(|place| place.bytes.end <= start));
+            if next.is_some_and(|place| place.bytes.start <= start) {
+                return None;
+            }
+            if outline.follows(at, ".") {
+                let written = at.checked_sub(2)?;
+                let is_system = system::schema_id(&outline.name(written)?).is_some();
+                return (!is_system).then(|| (outline.bytes(written..written + 1), schema));
+            }
+            let is_built_in = declaring.is_none() || quorate_function::signatures(&name).is_some();
+            let has_rival = || catalog.schemas(database).any(|it| !catalog.overloads(it.id.0, &name).is_empty());
+            (is_expression && !is_built_in && is_call(&outline, at) && has_rival())
+                .then(|| (start..start, format!("{schema}.")))
+        };
+        (0..outline.pieces.len()).filter(|at| outline.is(at + 1, "(")).filter_map(edit).collect()
+    }
+}
+
+/// Whether a word is the bare name of a called function. After the words in the list, it is an alias, a type or syntax.
+fn is_call(outline: &Outline<'_>, at: usize) -> bool {
+    outline.is(at + 1, "(") && ![".", ")", "as", ":"].iter().any(|it| outline.follows(at, it))
 }
 
 impl Name {
@@ -174,11 +216,11 @@ impl CatalogView {
     pub fn with_built_in_calls<'t>(&self, path: &SearchPath, text: &'t str) -> Cow<'t, str> {
         let outline = Outline::of(text);
         let is_taken = |at: &usize| {
-            // After these, the word is an alias, a type or syntax.
-            let is_call = outline.is(at + 1, "(") && ![".", ")", "as", ":"].iter().any(|it| outline.follows(*at, it));
             let is_syntax = |name: &str| super::routine::is_syntax(name) || ["overlay", "substring"].contains(&name);
-            let name =
-                is_call.then(|| outline.name(*at)).flatten().filter(|name| is_built_in(name) && !is_syntax(name));
+            let name = is_call(&outline, *at)
+                .then(|| outline.name(*at))
+                .flatten()
+                .filter(|name| is_built_in(name) && !is_syntax(name));
             name.is_some_and(|name| !self.routines_named(path, None, &name).is_empty())
         };
         let starts = (0..outline.pieces.len()).filter(is_taken).map(|at| outline.pieces[at].bytes.start);

@@ -5,11 +5,13 @@ use crate::binder::Binder;
 use crate::binder::deparse::ShownExpression;
 use crate::binder::scope::ident;
 use crate::binder::stored::Names;
-use crate::catalog::{Column, ColumnId, Object, Stored, Table};
+use crate::catalog::stored::Name;
+use crate::catalog::{CatalogView, Column, ColumnId, DatabaseId, Object, Stored, Table};
 use crate::parser::SequenceClauses;
 use crate::plan::ddl::{AlterAction, Conversion};
 use crate::plan::rules::may_refer;
 use crate::plan::{Expr, TableCheck};
+use quorate_function::extension::declaring;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::is_exact_in_key;
 use quorate_types::{CastKind, Type, can_cast};
@@ -118,12 +120,15 @@ impl Binder<'_> {
         let (catalog, path, mut all) = (self.context.catalog, self.context.path, Vec::new());
         for (id, texts) in checks.chain(indexes).filter(|(_, texts)| texts.iter().any(|text| reads(text))) {
             let mut own = Vec::with_capacity(texts.len());
-            for text in texts {
-                let text = &text.sql(catalog, Some(table));
+            for old in texts {
+                let text = &old.sql(catalog, path.database, Some(table));
                 let shown = ShownExpression { text, table: Some(table), target: None, pretty: false };
                 let bind =
                     |binder: &mut Self, tree: &ast::Expr| binder.row_expr(after, tree, "expressions of the catalog");
-                own.push(self.resolved_expr(&shown.write(catalog, path, &self.types), Names::Path, &bind)?);
+                let (Ok(text) | Err(text)) = shown.deparsed(catalog, path, &self.types);
+                let new = self.resolved_expr(&text, Names::Path, &bind)?;
+                refuse_capture(catalog, path.database, old, &new)?;
+                own.push(new);
             }
             all.push((id, own));
         }
@@ -232,4 +237,22 @@ fn is_wider(from: &Type, to: &Type) -> bool {
         (Type::Numeric(_), Type::Numeric(None)) => true,
         _ => false,
     }
+}
+
+/// Fails if a user's function has taken the place of an extension's in a text that was bound again. That function would run with the
+/// rights of the table's writers.
+fn refuse_capture(catalog: &CatalogView, database: DatabaseId, old: &Stored, new: &Stored) -> Result<()> {
+    let called = |text: &Stored| {
+        let ids = text.places().iter().filter_map(|it| if let Name::Routine(id) = it.name { Some(id) } else { None });
+        Vec::from_iter(ids.filter_map(|id| catalog.routine(id)).map(|it| (it.schema, it.name.clone())))
+    };
+    let is_of_extension =
+        |name: &str| declaring(name).is_some_and(|(it, _)| catalog.extension(database, it.name).is_some());
+    let known = called(old);
+    let Some((_, name)) = called(new).into_iter().find(|it| is_of_extension(&it.1) && !known.contains(it)) else {
+        return Ok(());
+    };
+    let message = format!("function \"{name}\" would replace that of an extension in a check constraint or index");
+    Err(Error::new(SqlState::AMBIGUOUS_FUNCTION, message)
+        .with_hint("Drop the constraint or index, and add it again afterwards."))
 }

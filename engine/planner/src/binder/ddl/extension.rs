@@ -7,6 +7,7 @@ use crate::binder::Binder;
 use crate::binder::expr::functions;
 use crate::binder::scope::ident;
 use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::extension::overloading;
 use crate::catalog::{Extension, SchemaId, system};
 use crate::parser::ExtensionStatement;
 use crate::plan::{Ddl, Expr, Need, Operator};
@@ -255,15 +256,6 @@ fn flags_of(name: &str) -> Option<usize> {
     match name {
         "regexp_match" | "regexp_matches" | "regexp_split_to_array" | "regexp_split_to_table" => Some(2),
         "regexp_replace" => Some(3),
-        _ => None,
-    }
-}
-
-/// The extension that has an aggregate of this built-in name for its own types.
-pub(in crate::binder) fn overloading(aggregate: &str) -> Option<&'static str> {
-    match aggregate {
-        "avg" | "sum" => Some("vector"),
-        "min" | "max" => Some("citext"),
         _ => None,
     }
 }

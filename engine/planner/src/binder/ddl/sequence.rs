@@ -99,7 +99,10 @@ impl Binder<'_> {
         let named = |sequence: &&Arc<Sequence>| {
             let schema = self.context.catalog.schema_name(sequence.schema).unwrap_or_default();
             let name = format!("{}.{}", quote_ident(schema), quote_ident(&sequence.name));
-            let default = column.default.as_ref().map(|default| default.sql(self.context.catalog, None));
+            let default = column
+                .default
+                .as_ref()
+                .map(|default| default.sql(self.context.catalog, self.context.path.database, None));
             default.as_deref() == Some(sequence_default(&name).written())
         };
         owned.find(named).cloned()

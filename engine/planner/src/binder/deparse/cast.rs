@@ -47,7 +47,7 @@ impl Binder<'_> {
             let read = self.as_type((tree, from), &plain);
             return match read {
                 Tree::Constant { text, ty, .. } if *to != plain => {
-                    Tree::Constant { text, label: Some(to.to_string()), ty }
+                    Tree::Constant { text, label: Some(self.spelled(to)), ty }
                 }
                 read => read,
             };

@@ -189,7 +189,11 @@ impl Binder<'_> {
             let read = columns_of(&self.expr(&arg)?);
             lateral |= self.levels.last().is_some_and(|level| read.iter().any(|id| level.makes(*id)));
         }
-        out.text(format!("{}{}(", if lateral { "LATERAL " } else { "" }, own.unwrap_or_else(|| quote_ident(&name))));
+        let extension = self.extension_function(None, &name).and_then(|declared| declared.split_once('.'));
+        let schema =
+            extension.map(|(extension, _)| self.context.catalog.call_qualifier(self.context.path, extension, &name));
+        let called = own.unwrap_or_else(|| schema.unwrap_or_default() + &quote_ident(&name));
+        out.text(format!("{}{called}(", if lateral { "LATERAL " } else { "" }));
         out.0.extend(call.0);
         let alias = alias.map_or(name, |alias| alias.name);
         out.text(if ordinality { ") WITH ORDINALITY " } else { ") " });

@@ -2,9 +2,10 @@
 //! extension's schema, as that of a dump does, PostgreSQL finds them only with it.
 //!
 //! ```text
-//!   kept                 shown
-//!   similarity(a, b)     public.similarity(a, b)
-//!   u + v <-> w          ((((u) OPERATOR(public.+) (v))) OPERATOR(public.<->) (w))
+//!   kept                   shown
+//!   similarity(a, b)       public.similarity(a, b)
+//!   a OPERATOR(old.%) b    a OPERATOR(new.%) b, after the schema was renamed
+//!   u + v <-> w            ((((u) OPERATOR(public.+) (v))) OPERATOR(public.<->) (w))
 //! ```
 //! All operators with a schema have one precedence, hence the parentheses. The text is bound to learn which names are meant.
 
@@ -15,6 +16,7 @@ use crate::binder::view::with_room;
 use crate::binder::{BindContext, Binder};
 use crate::catalog::Stored;
 use crate::catalog::spelling::Edits;
+use crate::catalog::system::PG_CATALOG;
 use crate::parser::{Outline, bytes_of, parse_expr, room_of};
 use crate::plan::Expr;
 use quorate_types::error::Result;
@@ -33,7 +35,8 @@ pub(in crate::binder) fn with_schemas<'a>(
     bind: &dyn Fn(&mut Binder<'a>) -> Result<()>,
 ) -> String {
     let BindContext { catalog, path, sql, .. } = context;
-    if catalog.extensions(path.database).all(|it| catalog.qualifier(path, &it.name).is_empty()) {
+    let has_operator = || sql.to_ascii_lowercase().contains("operator");
+    if catalog.extensions(path.database).all(|it| catalog.qualifier(path, &it.name).is_empty() && !has_operator()) {
         return sql.to_owned();
     }
     let notes = meter::run(|| {
@@ -58,7 +61,7 @@ impl Binder<'_> {
         self.notes.borrow().as_ref().is_some_and(|notes| notes.members.is_some())
     }
 
-    /// Notes a call of the function that is declared as `extension.name`, if `span` is that bare name.
+    /// Notes a call of the function that is declared as `extension.name`, if `span` is that name without the extension's schema.
     pub(in crate::binder) fn note_member_call(&self, declared: &str, span: Span) {
         if !self.notes_members() {
             return;
@@ -66,8 +69,10 @@ impl Binder<'_> {
         let Some((extension, name)) = declared.split_once('.') else { return };
         self.note_member(extension, |outline, schema| {
             let at = outline.at_byte(bytes_of(span)?.start);
-            let is_call = outline.name(at)? == name && outline.is(at + 1, "(");
-            is_call.then(|| vec![(outline.bytes(at..at + 1), format!("{schema}{}", outline.piece(at)))])
+            // The schema of the built-in function does not keep a `citext` from its own form here, as it does in PostgreSQL.
+            let last = if outline.is(at, PG_CATALOG) && outline.is(at + 1, ".") { at + 2 } else { at };
+            let is_call = outline.name(last)? == name && outline.is(last + 1, "(");
+            is_call.then(|| vec![(outline.bytes(at..last + 1), format!("{schema}{}", outline.piece(last)))])
         });
     }
 
@@ -91,6 +96,9 @@ impl Binder<'_> {
             _ => None,
         };
         if let Some(extension) = compared.or(called) {
+            if matches!(op, BinaryOperator::PGCustomBinaryOperator(parts) if parts.len() > 1) {
+                self.note_operator_schema(extension, trees);
+            }
             self.note_member(extension, |outline, schema| {
                 let [left, right] = operands(outline, &symbol, trees)?;
                 Some(vec![
@@ -109,8 +117,21 @@ impl Binder<'_> {
         if schema.is_empty() {
             return;
         }
+        self.note_edits(|outline| edits(outline, &schema));
+    }
+
+    /// Notes the current name of the schema in the `OPERATOR(schema.op)` between two trees.
+    fn note_operator_schema(&self, extension: &str, trees: [&ast::Expr; 2]) {
+        self.note_edits(|outline| {
+            let schema = self.context.catalog.extension_schema(self.context.path.database, extension)?;
+            let at = between(outline, trees)?.find(|at| outline.is(*at, "operator") && outline.is(at + 3, "."))?;
+            Some(vec![(outline.bytes(at + 2..at + 3), schema)])
+        });
+    }
+
+    fn note_edits(&self, edits: impl FnOnce(&Outline<'_>) -> Option<Edits>) {
         meter::step(self.context.sql.len() / 16);
-        let Some(edits) = edits(&Outline::of(self.context.sql), &schema) else { return };
+        let Some(edits) = edits(&Outline::of(self.context.sql)) else { return };
         let place = edits.first().map_or(0, |(bytes, _)| bytes.start);
         self.note(|notes| drop(notes.members.get_or_insert_default().insert(place, edits)));
     }
@@ -125,15 +146,18 @@ pub(super) fn comparing_extension(symbol: &str, left: &Type, right: &Type) -> Op
     }
 }
 
+/// The pieces between the spans of two operands.
+fn between(outline: &Outline<'_>, [left, right]: [&ast::Expr; 2]) -> Option<Range<usize>> {
+    Some(outline.at_byte(bytes_of(left.span())?.end)..outline.at_byte(bytes_of(right.span())?.start))
+}
+
 /// The bytes of the two operands; `None` if the operator has a schema already.
 fn operands(outline: &Outline<'_>, symbol: &str, [left, right]: [&ast::Expr; 2]) -> Option<[Range<usize>; 2]> {
-    let (of_left, of_right) = (bytes_of(left.span())?, bytes_of(right.span())?);
     let is_symbol = |at: &usize| {
         let rest = &outline.text[outline.pieces[*at].bytes.start..];
         rest.starts_with(symbol) || symbol == "<>" && rest.starts_with("!=")
     };
-    let between = outline.at_byte(of_left.end)..outline.at_byte(of_right.start);
-    let at = between.filter(is_symbol).min_by_key(|at| outline.pieces[*at].depth)?;
+    let at = between(outline, [left, right])?.filter(is_symbol).min_by_key(|at| outline.pieces[*at].depth)?;
     let behind = outline.at_byte(outline.pieces[at].bytes.start + symbol.len());
     Some([operand_before(outline, left, at)?, operand_from(outline, right, behind)?])
 }

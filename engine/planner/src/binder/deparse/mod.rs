@@ -64,12 +64,25 @@ pub struct ShownExpression<'a> {
 impl ShownExpression<'_> {
     /// The text for tools. Falls back to the stored text if it contains something that cannot be deparsed.
     pub fn write(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
+        self.deparsed(catalog, path, types).unwrap_or_else(|text| {
+            let own = ShownExpression { text: &text, ..*self };
+            own.with_room(|| own.as_written(catalog, path, |binder| own.enter(binder)))
+        })
+    }
+
+    /// The deparsed text, or else the stored one with its own operators.
+    pub(super) fn deparsed(
+        &self,
+        catalog: &CatalogView,
+        path: &SearchPath,
+        types: &TypeContext,
+    ) -> Result<String, String> {
         let own = ShownExpression { text: &catalog.with_built_in_calls(path, self.text), ..*self };
         let mut binder = own.binder(catalog, path);
         binder.types = types.clone();
         self.with_room(|| {
             let tree = meter::run(|| own.tree(&mut binder));
-            tree.map_or_else(|_| own.text.to_owned(), |tree| print::write(&tree, self.pretty))
+            tree.map(|tree| print::write(&tree, self.pretty)).map_err(|_| own.text.to_owned())
         })
     }
 
@@ -83,12 +96,15 @@ impl ShownExpression<'_> {
     pub fn write_for_trigger(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
         let mut binder = self.binder(catalog, path);
         binder.types = types.clone();
-        let scope = self.table.map(|table| binder.trigger_scope(table)).unwrap_or_default();
-        binder.levels.push(Level::with_scope(TRIGGER_CONDITION, scope));
+        let enter = |binder: &mut Binder<'_>| {
+            let scope = self.table.map(|table| binder.trigger_scope(table)).unwrap_or_default();
+            binder.levels.push(Level::with_scope(TRIGGER_CONDITION, scope));
+        };
+        enter(&mut binder);
         let text = catalog.with_built_in_calls(path, self.text);
         self.with_room(|| match meter::run(|| binder.shown(&constraint::parse_expr(&text)?)) {
             Ok(shown) => print::write(&binder.as_type(shown, &Type::Bool), self.pretty),
-            Err(_) => text.to_string(),
+            Err(_) => ShownExpression { text: &text, ..*self }.as_written(catalog, path, enter),
         })
     }
 
@@ -117,13 +133,26 @@ impl ShownExpression<'_> {
         Binder { reads_as_stored: true, ..Binder::new(context) }
     }
 
-    fn tree(&self, binder: &mut Binder<'_>) -> Result<tree::Tree> {
-        let parsed = constraint::parse_expr(self.text)?;
+    /// The text with the schemas of extensions that `path` lacks. `enter` brings its columns into scope.
+    fn as_written(&self, catalog: &CatalogView, path: &SearchPath, enter: impl Fn(&mut Binder<'_>)) -> String {
+        members::with_schemas(self.binder(catalog, path).context, &|binder| {
+            enter(binder);
+            binder.expr(&constraint::parse_expr(self.text)?).map(drop)
+        })
+    }
+
+    /// Brings the columns of the table into scope.
+    fn enter(&self, binder: &mut Binder<'_>) {
         let scope = match self.table {
             Some(table) => Scope::of_table(binder.row_scope(table, &table.name, None).table),
             None => Scope::default(),
         };
         binder.levels.push(Level::with_scope("expressions of the catalog", scope));
+    }
+
+    fn tree(&self, binder: &mut Binder<'_>) -> Result<tree::Tree> {
+        let parsed = constraint::parse_expr(self.text)?;
+        self.enter(binder);
         let shown = binder.shown(&parsed)?;
         // A cast to the column's type is implicit, but a literal takes its type from the column.
         match self.target.filter(|_| shown.1 == Type::Unknown) {

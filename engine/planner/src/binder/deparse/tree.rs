@@ -355,8 +355,9 @@ impl Binder<'_> {
             return Err(without_form());
         }
         let declared = self.extension_function(None, &name).unwrap_or(&name);
-        let schema =
-            declared.split_once('.').map(|(extension, _)| self.context.catalog.qualifier(self.context.path, extension));
+        let schema = declared
+            .split_once('.')
+            .map(|(extension, _)| self.context.catalog.call_qualifier(self.context.path, extension, &name));
         let schema = schema.or_else(|| self.has_rival(&name, list).then(|| format!("{}.", system::PG_CATALOG)));
         let choice = functions::scalar(declared).and_then(|found| functions::choose(found, &types));
         let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;

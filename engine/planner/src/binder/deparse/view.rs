@@ -111,7 +111,7 @@ impl<'t> Text<'t> {
             !fields.contains(&outline.pieces[*at].bytes.end) && !outline.follows(*at, "as") && !outline.is(at + 1, ".")
         };
         let bare = (0..outline.pieces.len()).filter(is_bare).filter_map(|at| outline.name(at)).collect();
-        let edits = view.query.respelling(catalog, Some(path));
+        let edits = view.query.respelling(catalog, path.database, Some(path));
         let mut text = Text { catalog, path, view, outline, bare, edits, renamed: BTreeMap::new() };
         text.names();
         text

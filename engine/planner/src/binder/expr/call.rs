@@ -3,13 +3,13 @@
 use super::collation::from_sort_key;
 use super::functions::{self, Choice};
 use super::operator_schema::comparison_extension;
-use crate::binder::ddl::extension::overloading;
 use crate::binder::query::group::columns_in;
 use crate::binder::query::refuse::SortBy;
 use crate::binder::stored::notes::RowPlace;
 use crate::binder::{Binder, scope};
 use crate::catalog::acl::Rights;
 use crate::catalog::closest;
+use crate::catalog::extension::overloading;
 use crate::catalog::stored::Name;
 use crate::catalog::system::QUORATE;
 use crate::plan::collation::Derivation;

@@ -3,7 +3,6 @@
 use super::super::scope::{Level, name_parts, name_span};
 use super::super::{BindContext, Binder};
 use super::choose::{Arguments, Fit, choose};
-use crate::binder::ddl::extension::overloading;
 use crate::binder::expr::call::Call;
 use crate::binder::expr::functions;
 use crate::binder::expr::operator_schema::comparison_extension;
@@ -11,6 +10,7 @@ use crate::binder::query::from_function::Rows;
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::codec::version4::knows_type;
+use crate::catalog::extension::overloading;
 use crate::catalog::routine::{Language, Mode, Routine, TRIGGER, is_syntax};
 use crate::catalog::stored::Name;
 use crate::parser::Outline;
