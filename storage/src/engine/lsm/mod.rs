@@ -19,6 +19,7 @@
 //! | `cursor.rs` | merges them for long scans, with values that stay in their blocks |
 //! | `table_cursor.rs`, `reverse_cursor.rs` | read tables in ascending and in descending order |
 //! | `table_blocks.rs`, `data_block.rs` | find and load the blocks of a table, and parse one |
+//! | `misses.rs` | which blocks scans read again, so that the cache keeps them |
 //! | `sample.rs` | estimates the size of a span without reading it |
 //! | `flush.rs` | flushes memtables, ingests sorted runs, discards whole spans |
 //! | `choose.rs`, `compact.rs` | which tables to merge, and the merge |
@@ -51,6 +52,7 @@ mod flush;
 mod inventory;
 mod manifest;
 mod memtable;
+mod misses;
 mod newest;
 mod pace;
 mod reverse_cursor;

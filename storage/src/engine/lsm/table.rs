@@ -13,6 +13,7 @@
 use super::damage::Marks;
 use super::files::Files;
 use super::inventory::TableRecord;
+use super::misses::Misses;
 use super::{Sizes, UNPLACED, newest, sample};
 use crate::engine::Sample;
 use crate::{Error, Keyspace, descriptors};
@@ -20,7 +21,7 @@ use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
 use lsm_tree::table::filter::BloomConstructionPolicy;
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
-use lsm_tree::table::{Block, IndexBlock, Scanner, Writer};
+use lsm_tree::table::{Block, BlockOffset, IndexBlock, Scanner, Writer};
 use lsm_tree::{Cache, Checksum, CompressionType, DescriptorTable, GlobalTableId, InternalValue, SeqNo, UserKey};
 use parking_lot::Mutex;
 use std::fs::File;
@@ -42,6 +43,8 @@ const EXTENSION: &str = "table";
 const RESIDENT: u64 = 4;
 /// The keyspaces other than Data get the size of the block cache divided by this.
 const SIDE_CACHE: u64 = 8;
+/// The most missed blocks that are remembered: 64 MiB for a block cache of 64 GiB.
+const MOST_MISSES: u64 = 1 << 24;
 /// The tree id that lsm-tree sees for all tables of an engine; their numbers distinguish them.
 const TREE: u64 = 0;
 
@@ -54,6 +57,7 @@ pub(super) struct Tables {
     /// A separate cache, because garbage collection reads all old versions and records once and would fill a cache of
     /// any size.
     other_blocks: Arc<Cache>,
+    misses: Misses,
     open_files: Arc<DescriptorTable>,
     next: AtomicU64,
     /// Bytes of the filters and indexes that stay in memory while their tables are open, and the budget for them.
@@ -79,6 +83,7 @@ impl Tables {
             sizes,
             data_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes - cache_bytes / SIDE_CACHE)),
             other_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes / SIDE_CACHE)),
+            misses: Misses::new((cache_bytes / BLOCK_BYTES as u64).min(MOST_MISSES) as usize),
             open_files: Arc::new(DescriptorTable::new(descriptors::tables(descriptors::limit()))),
             next: AtomicU64::new(found.iter().max().map_or(1, |last| last + 1)),
             resident: AtomicU64::new(0),
@@ -238,6 +243,18 @@ impl Table {
     /// The table's id in the caches of blocks and of open files.
     pub(super) fn cache_id(&self) -> GlobalTableId {
         (TREE, self.id).into()
+    }
+
+    /// Caches a block that a scan has read from the file.
+    pub(super) fn cache_block(&self, offset: BlockOffset, block: Block) -> lsm_tree::Result<()> {
+        let cache = &self.inner()?.cache;
+        cache.insert_block(self.cache_id(), offset, block);
+        let place = [self.id, *offset].map(u64::to_le_bytes);
+        if self.keyspace == Keyspace::Data && self.tables.misses.is_repeated(hash(place.as_flattened())) {
+            // A lookup marks the block as used.
+            drop(cache.get_block(self.cache_id(), offset));
+        }
+        Ok(())
     }
 
     /// The open file.

@@ -78,15 +78,14 @@ impl TableBlocks {
         compression: CompressionType,
         ahead: Option<&KeyedBlockHandle>,
     ) -> lsm_tree::Result<Block> {
-        let id = self.table.cache_id();
-        if let Some(block) = self.table.inner()?.cache.get_block(id, handle.offset()) {
+        if let Some(block) = self.table.inner()?.cache.get_block(self.table.cache_id(), handle.offset()) {
             return Ok(block);
         }
         let block = Block::from_reader(&mut self.stored(handle, ahead)?, compression)?;
         if block.header.block_type != kind {
             return Err(lsm_tree::Error::InvalidTag(("BlockType", block.header.block_type.into())));
         }
-        self.table.inner()?.cache.insert_block(id, handle.offset(), block.clone());
+        self.table.cache_block(handle.offset(), block.clone())?;
         Ok(block)
     }
 

@@ -218,6 +218,26 @@ fn long_keys_stay_within_the_cache() {
 }
 
 #[test]
+fn a_repeated_scan_gets_into_a_full_cache() {
+    let dir = tempfile::tempdir().unwrap();
+    let settings = EngineSettings { cache_bytes: 256 << 20, ..EngineSettings::default() };
+    let engine = LsmEngine::open(&dir.path().join("state"), &settings).unwrap();
+    // The cache has 112 MiB for these blocks, in up to 256 shards, and the spans have 60 and 120 MB.
+    let (repeated, other) = (Span::new([], 120_000_u32.to_be_bytes()), Span::new(120_000_u32.to_be_bytes(), [0xff; 5]));
+    for first in (0..360_000).step_by(20_000) {
+        engine.write((first..first + 20_000).map(|key| put(Keyspace::Data, key, &[7; 490])).collect()).unwrap();
+        engine.persist().unwrap();
+    }
+    let read = |span: &Span| engine.scan(Keyspace::Data, span).map_while(Result::ok).count();
+    assert_eq!(read(&other), 240_000);
+    (0..12).for_each(|_| assert_eq!(read(&repeated), 120_000));
+    for listed in engine.layers().tables.all() {
+        std::fs::File::options().write(true).open(listed.table.path()).unwrap().set_len(0).unwrap();
+    }
+    assert_eq!(read(&repeated), 120_000, "a block came from its file");
+}
+
+#[test]
 fn a_search_for_newer_versions_passes_over_old_tables_also_after_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("state");
