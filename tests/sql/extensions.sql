@@ -422,3 +422,25 @@ HINT: Drop the constraint or index, and add it again afterwards.
 CREATE TABLE
 CREATE FUNCTION
 ALTER TABLE
+
+-- A check keeps the function of citext beside a user's of that name, and a trigger's condition names the schema too.
+SET search_path = public;
+CREATE TABLE bodies.searched (c citext, n int, CHECK (strpos(c, 'B'::citext) > n));
+CREATE FUNCTION strpos(date, date) RETURNS int IMMUTABLE RETURN 0;
+ALTER TABLE bodies.searched ALTER n TYPE bigint;
+CREATE FUNCTION bodies.pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN new; END';
+CREATE TRIGGER pass BEFORE INSERT ON bodies.searched FOR EACH ROW WHEN (new.c SIMILAR TO 'b%') EXECUTE FUNCTION bodies.pass();
+SET search_path = '';
+SELECT pg_get_constraintdef(c.oid) ~ 'public.strpos' AS in_check, pg_get_triggerdef(t.oid) ~ 'OPERATOR.public.~' AS in_trigger
+FROM pg_constraint c, pg_trigger t WHERE conname = 'searched_check' AND tgname = 'pass'
+----
+SET
+CREATE TABLE
+CREATE FUNCTION
+ALTER TABLE
+CREATE FUNCTION
+CREATE TRIGGER
+SET
+in_check | in_trigger
+t | t
+SELECT 1
