@@ -11,10 +11,10 @@
 //!     simulation        worlds, networks, disks, faults: how a run is made
 //!     workload          what clients do, and what must hold
 //!     checker           what judges a run; `simulation` itself watches every register of every replica
-//!   bin/simulate.rs     the same as a command: any seeds, workloads and faults; `.ci/nightly` runs it for an hour
+//!   bin/simulate.rs     the same as a command: any seeds, workloads and faults; `.ci/release` gives it fresh seeds
 //!   tests/costs/        allocations and instructions of typical statements, against recorded numbers
 //!   tests/differ.rs     random statements that must have the same answer in every way that there is to find it
-//!     differ            generates, runs and compares them; `bin/differ.rs` runs any seeds, and against PostgreSQL
+//!     differ            generates, runs and compares them; `differ` runs any seeds, and against PostgreSQL
 //! ```
 //! Bugs can be planted in the code (feature `mutations`, which `cargo test` turns on); `simulation::mutations` lists
 //! them with a seed or a test that finds each, and the tests check that it does. [`pitfalls`] tells which bugs of other
@@ -31,6 +31,7 @@ pub mod models;
 pub mod pitfalls;
 pub mod postgres;
 mod prerequisite;
+pub mod seeds;
 pub mod simulation;
 pub mod tidy;
 mod wire;

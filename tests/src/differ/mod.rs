@@ -9,6 +9,7 @@
 //!                                               answer    when two answers differ, and which differences are explained
 //!                                               planning  random statistics, and rules that are switched off
 //!   run       a seed from its scene to what was found;  stage  the checks;  shrink  the smallest case that still differs
+//!   command   the program `differ`
 //! ```
 //! Quorate answers without its optimizer on plain tables, with indexes, and with tables in several ranges and constants
 //! as parameters; and over the wire, where it lifts constants out of the text, with another `spelling` of each
@@ -19,15 +20,16 @@
 //! A seed decides everything; a difference is printed with a script that reproduces it:
 //!
 //! ```text
-//! target/release/differ --seeds 0..1000 --postgres "host=127.0.0.1 user=postgres dbname=differ"
+//! target/release/differ --seeds 0..1000
 //! ```
 //!
-//! `tests/differ.rs` runs some seeds without PostgreSQL, and plants wrong rules that must be found.
+//! `tests/differ.rs` runs some seeds, and plants wrong rules that must be found.
 //!
 //! These statements meet a schema that stays as it is. [`scenario`] changes it between them, with roles and a second
 //! session.
 
 pub mod answer;
+pub mod command;
 mod correlation;
 pub mod grammar;
 mod merge;

@@ -20,6 +20,7 @@
 //!     witnessed  every transaction                                    behind txn::Observer
 //!     state      every version on the disks in the end
 //!   scale    a world of many nodes and ranges that has to come to rest
+//!   command  the program `simulate`
 //! ```
 //! The nodes are the code that ships, from the SQL session to log and engine. Only what stands below the seams is
 //! simulated: sockets, files, threads, clocks.
@@ -27,6 +28,7 @@
 //! Invariant: two runs of one plan have the same trace hash.
 
 mod client;
+pub mod command;
 mod disk;
 pub mod fault;
 mod forgetting;
