@@ -19,7 +19,7 @@ while [ $# -gt 0 ]; do
 done
 source benches/servers.sh
 
-url=postgres://root@127.0.0.1:7501/postgres
+url=postgres://root@127.0.0.1:$((ports + 1))/postgres
 sql() { psql -qAt -v ON_ERROR_STOP=1 "$url" -c "$1"; }
 timed() { # LABEL STATEMENT
   psql -qAt -v ON_ERROR_STOP=1 "$url" -c '\timing on' -c "$2" | awk -v label="$1" '/^Time/ { printf "%-44s %9.1f ms\n", label, $2 }'

@@ -5,6 +5,7 @@
 #
 #   moves    failures and p99 of RATE writes a second on ROWS rows: calm, during splits, during moves
 #   growth   a fourth node joins beside TPC-C (two warehouses are a million rows); then a node is lost
+#   failover the pause of clients when the node that leads their range is killed, ten times
 #   ranges   point reads and writes with 1, RANGES/30 and RANGES/3 ranges, medians of RUNS; splits; a restart with RANGES
 #   wide     one INSERT of ten rows into each of 900 ranges, and the p99 of the writes beside it
 set -euo pipefail
@@ -13,13 +14,10 @@ cd "$(dirname "$0")/.."
 warehouses=${WAREHOUSES:-2} clients=${CLIENTS:-6} rows=${ROWS:-200000} ranges=${RANGES:-3000} rate=${RATE:-200} time=${TIME:-8}
 runs=${RUNS:-3}
 
-three_nodes() {
+fresh_nodes() {
   stop_all
   rm -rf "$dir"/n?
-  start 1
-  join 2 1
-  join 3 1
-  await is_healthy 1
+  three_nodes
 }
 
 table() { # ROWS
@@ -33,8 +31,6 @@ table() { # ROWS
 
 split_at() { sed 's/.*/ALTER TABLE t SPLIT AT VALUES (&);/' | psql -q -v ON_ERROR_STOP=1 "$(url 1)"; }
 bench() { pgbench -n -M prepared -c "$clients" -T "$time" --max-tries 10 -f "$dir/$1.sql" "${@:2}" "$(url 1)"; }
-ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
-median() { sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
 
 steady() { # NAME COMMAND...: the steady write load, with the command beside it
   bench write -R "$rate" -l --log-prefix "$dir/$1.latency" >"$dir/$1.out" &
@@ -49,7 +45,7 @@ steady() { # NAME COMMAND...: the steady write load, with the command beside it
 
 moves() {
   local calm=
-  three_nodes
+  fresh_nodes
   table "$rows"
   steady calm true
   steady splits split_at < <(for n in $(seq 7); do sleep "$(ratio "$time" 9)" && echo $((n * rows / 8)); done)
@@ -76,7 +72,7 @@ fourth_node() {
 
 growth() {
   local calm began
-  three_nodes
+  fresh_nodes
   "$quorate" bench tpcc init --url "$(url 1)" -w "$warehouses" >/dev/null
   under_tpcc calm sleep "$time"
   calm=$nopm
@@ -89,10 +85,31 @@ growth() {
   echo "a lost node, dead after 10 s: three replicas again $(since "$began") after the kill"
 }
 
+failover() {
+  local leader other load
+  fresh_nodes
+  table 1000
+  for _ in $(seq 10); do
+    leader=$(sql 1 'SELECT lease_holder FROM quorate.ranges ORDER BY range_id DESC LIMIT 1') other=$((leader % 3 + 1))
+    # So few requests do not draw the leader to the clients' node.
+    { cat "$dir/write.sql" && echo '\sleep 20 ms'; } >"$dir/paced.sql"
+    pgbench -n -M prepared -c 2 -T 3 --max-tries 10 -f "$dir/paced.sql" -l --log-prefix "$dir/pause" "$(url "$other")" >/dev/null &
+    load=$!
+    sleep 1
+    crash "$leader"
+    wait "$load"
+    cut -d' ' -f3 "$dir"/pause.* | sort -n | awk 'END { printf "%.1f\n", $1 / 1e6 - 0.02 }' >>"$dir/pauses"
+    rm "$dir"/pause.*
+    start "$leader"
+    await is_healthy "$leader"
+  done
+  echo "the leader is killed: clients pause for $(median <"$dir/pauses") s in the median, and for $(sort -n "$dir/pauses" | tail -n 1) s at most"
+}
+
 ranges() {
   local all=$((ranges * 10)) counts="1 $((ranges / 30)) $((ranges / 3))" count kind began
   for _ in $(seq "$runs"); do
-    three_nodes
+    fresh_nodes
     table "$all"
     for count in $counts; do
       seq $((all / count)) $((all / count)) $((all - 1)) | split_at
@@ -129,7 +146,7 @@ wide_insert() {
 
 wide() {
   local calm=
-  three_nodes
+  fresh_nodes
   table 10000
   sql 1 'CREATE TABLE wide (id int PRIMARY KEY)'
   sql 1 "ALTER TABLE wide SPLIT AT VALUES $(seq -s, -f '(%g)' 0 10 8990)"
@@ -138,9 +155,9 @@ wide() {
   steady beside wide_insert
 }
 
-for part in ${*:-moves growth ranges wide}; do
+for part in ${*:-moves growth failover ranges wide}; do
   case $part in
-    moves | growth | ranges | wide) "$part" ;;
+    moves | growth | failover | ranges | wide) "$part" ;;
     *) echo "no such part: $part" >&2 && exit 2 ;;
   esac
 done

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures the repair of a damaged table file, on three nodes.
 #
-#   benches/damage.sh [--megabytes 1000] [--port 7500]
+#   benches/damage.sh [--megabytes 1000]
 #
 # Loads rows that do not compress, flips a byte in the largest table file of node 3, and asks for a scrub. Prints the time until the
 # damage is found, and from there until all ranges have three sound replicas. A client reads rows meanwhile and checks them.
@@ -9,10 +9,10 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-megabytes=1000 port=7500
+megabytes=1000 port=${PORT:-7500}
 while [ $# -gt 0 ]; do
   case $1 in
-    --megabytes) megabytes=$2 ;; --port) port=$2 ;;
+    --megabytes) megabytes=$2 ;;
     *) echo "unknown option $1" >&2; exit 2 ;;
   esac
   shift 2

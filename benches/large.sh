@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Measures large tables on one node against PostgreSQL: same machine, in turns, medians.
 #
-#   benches/large.sh [--rows 1000000] [--runs 3] [--seconds 10] [--only tables|reads|pgbench|device|steady]
+#   benches/large.sh [--rows 1000000] [--runs 3] [--seconds 10] [--only tables|reads|pgbench|device|memory|steady]
 #                    [--minutes 10] [--warehouses 10]
 #
 # tables: `big (id bigint primary key, t text, n int)` with rows of 87 bytes is loaded by one COPY and then read, indexed,
 # changed and started again after `kill -9`. reads: the same without the index and the changes.
 # pgbench: `pgbench -i -s 10`. device: what TPC-C writes to the device for each
-# new order. steady: 5,000 updates a second of 100 rows for some minutes; memory, disk and the time of a scan have to stay
+# new order. memory: a node with `--max-memory 256MiB` must keep to it under TPC-C.
+# steady: 5,000 updates a second of 100 rows for some minutes; memory, disk and the time of a scan have to stay
 # flat. PostgreSQL has its defaults and 1 GB of shared_buffers, Quorate 1 GiB of cache.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -22,11 +23,11 @@ while [ $# -gt 0 ]; do
 done
 source benches/servers.sh
 
-pg_url=postgres://postgres@127.0.0.1:6432/postgres
-q_url=postgres://root@127.0.0.1:7501/postgres
+pg_url=postgres://postgres@127.0.0.1:$((ports + 20))/postgres
+q_url=postgres://root@127.0.0.1:$((ports + 1))/postgres
 wanted() { [ "$only" = all ] || [ "$only" = "$1" ]; }
 start() { # SYSTEM
-  if [ "$1" = postgres ]; then pg_primary pg-a 6432; else quorate_node 1 && answers 1; fi
+  if [ "$1" = postgres ]; then pg_primary pg-a $((ports + 20)); else quorate_node 1 && answers 1; fi
 }
 url() { if [ "$1" = postgres ]; then echo "$pg_url"; else echo "$q_url"; fi; }
 # Seconds of a command are appended to the file of this system and work.
@@ -136,9 +137,20 @@ if wanted device; then
   done
 fi
 
+if wanted memory; then
+  memory=--max-memory=256MiB quorate_node 1
+  answers 1
+  load "$q_url"
+  tpcc "$q_url" prepared 1 0 >/dev/null
+  most=$(peak "${pids[0]}")
+  echo "TPC-C with $warehouses warehouses and a budget of 256 MiB: at most $most resident"
+  [ "${most% MiB}" -le 256 ]
+  stop_all
+  rm -rf "$dir"/q1
+fi
+
 if wanted steady; then
-  "$quorate" start "$dir/q1" --cache 1GiB --retention 20s --sql-addr 127.0.0.1:7501 --node-addr 127.0.0.1:7511 >"$dir/q1.log" 2>&1 &
-  pids+=($!)
+  quorate_node 1 --retention 20s
   answers 1
   sql quorate "create table hot (id int primary key, n bigint not null)"
   sql quorate "insert into hot select i, 0 from generate_series(1, 100) i"

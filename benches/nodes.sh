@@ -27,6 +27,10 @@ sql() { psql -qAt -v ON_ERROR_STOP=1 "$(url "$1")" -c "$2"; }
 holds() { [ "$(sql "$1" "$2" 2>/dev/null)" = t ]; }
 is_healthy() { [[ "$("$quorate" cluster status "$dir/n$1" 2>/dev/null)" == Healthy* ]]; }
 since() { awk -v a="$1" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f s", b - a }'; }
+ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
+median() { sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
+step() { printf '%4d s  %s\n' "$SECONDS" "$1"; }
+fail() { echo "$1" >&2 && exit 1; }
 
 await() { # COMMAND...: until it succeeds, for five minutes at most
   local deadline=$((SECONDS + 300))
@@ -38,12 +42,18 @@ await() { # COMMAND...: until it succeeds, for five minutes at most
 
 launch() { # NUMBER [FLAG...]
   "$quorate" start "$dir/n$1" --dead-node-timeout 10s --sql-addr "127.0.0.1:$((port + $1))" \
-    --node-addr "127.0.0.1:$((port + 10 + $1))" "${@:2}" >>"$dir/n$1.log" 2>&1 &
+    --node-addr "127.0.0.1:$((${node_port:-port + 10} + $1))" "${@:2}" >>"$dir/n$1.log" 2>&1 &
   pids[$1]=$!
 }
 start() { launch "$@" && await holds "$1" 'SELECT true'; }
 join() { start "$1" --join "$("$quorate" cluster token create "$dir/n$2")"; } # NUMBER THROUGH
 crash() { kill -KILL "${pids[$1]}" && { wait "${pids[$1]}" || true; }; } 2>/dev/null
+three_nodes() {
+  start 1
+  join 2 1
+  join 3 1
+  await is_healthy 1
+}
 
 replaced() { # ASKED LOST: every range has three voters without the lost node
   holds "$1" "SELECT bool_and(cardinality(replicas) = 3 AND $2 <> ALL(replicas)) FROM quorate.ranges"

@@ -23,13 +23,6 @@ start_postgres() {
   await pg_holds 'SELECT true'
 }
 
-three_nodes() {
-  start 1
-  join 2 1
-  join 3 1
-  await is_healthy 1
-}
-
 # The connection string of a PostgreSQL subscriber for these nodes.
 hosts() { # NODE...
   local n hosts=() ports=() IFS=,

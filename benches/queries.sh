@@ -15,6 +15,5 @@ cd "$(dirname "$0")/.."
 seqscan=on
 source benches/servers.sh
 
-port=${PORT:-7700}
-pg_primary pg-a "$port"
-python3 -B benches/queries/compare.py --postgres "$port" --port "$port" --quorate "$quorate" --dir "$dir" "$@"
+pg_primary pg-a "$ports"
+python3 -B benches/queries/compare.py --postgres "$ports" --port "$ports" --quorate "$quorate" --dir "$dir" "$@"

@@ -12,7 +12,7 @@
 #   logins, ddl, idle         connections a second; transactions beside DDL; CPU of three nodes at rest
 #
 # Each database is loaded once. --runs counts the pairs of turns. --ramp is the warm-up before a server's first turn, in
-# seconds; later turns have a fifth of it. The servers listen on the 60 ports above $PORTS (7500).
+# seconds; later turns have a fifth of it. The servers listen on the 60 ports above $PORT (7500).
 # With --against, TPC-C is run by the nodes of another binary of Quorate, such as the last release, in place of PostgreSQL.
 # Needs Debian's postgresql and postgresql-contrib (pgbench), and root (PostgreSQL runs as the user postgres). Starts
 # one durable PostgreSQL, or a primary with two synchronous standbys (ANY 1), and one Quorate node or three processes.
@@ -204,8 +204,7 @@ if wanted logins; then
       logins "$pg_port" "$mode" >>"$dir/postgres.$mode"
       logins "$q_port" "$mode" >>"$dir/quorate.$mode"
     done
-    p=$(median <"$dir/postgres.$mode") q=$(median <"$dir/quorate.$mode")
-    printf 'logins   TLS %-8s PostgreSQL %8.1f   Quorate %10.1f   ratio %s\n' "$mode" "$p" "$q" "$(ratio "$q" "$p")"
+    report "logins, TLS $mode" PostgreSQL "$dir/postgres.$mode" Quorate "$dir/quorate.$mode"
   done
   stop_all
   rm -rf "$dir"/pg-* "$dir"/q?

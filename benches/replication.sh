@@ -12,8 +12,6 @@ cd "$(dirname "$0")/.."
 . benches/postgres.sh
 rows=${ROWS:-10000000} scale=${SCALE:-10} warehouses=${WAREHOUSES:-2} clients=${CLIENTS:-8} time=${TIME:-15} runs=${RUNS:-3}
 
-ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
-median() { sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
 subscription() { holds 1 "SELECT $1 FROM quorate.subscriptions"; }
 fresh_nodes() {
   for n in "${!pids[@]}"; do crash "$n"; done

@@ -12,7 +12,7 @@ chmod 755 "$dir"
 chown postgres "$dir" # its sockets lie here
 pids=()
 # Node N listens on this port plus N for clients, and plus 10 + N for other nodes.
-ports=${PORTS:-7500}
+ports=${PORT:-7500}
 # Quorate always offers TLS, which libpq takes if it can.
 export PGSSLMODE=disable
 
@@ -59,7 +59,7 @@ quorate_node() { # NUMBER [--join TOKEN]
   local n=$1
   shift
   # As much memory for what was read as PostgreSQL's shared_buffers above.
-  "$server" start "$dir/$nodes$n" --cache 1GiB --sql-addr "127.0.0.1:$((ports + n))" --node-addr "127.0.0.1:$((ports + 10 + n))" \
+  "$server" start "$dir/$nodes$n" "${memory:---cache=1GiB}" --sql-addr "127.0.0.1:$((ports + n))" --node-addr "127.0.0.1:$((ports + 10 + n))" \
     "$@" >"$dir/$nodes$n.log" 2>&1 &
   pids+=($!)
 }

@@ -13,8 +13,6 @@ unset AWS_SESSION_TOKEN AWS_REGION
 store=s3://backups/of/bank
 sums="SELECT count(*), sum(hashtext(t)) FROM account"
 
-step() { printf '%4d s  %s\n' "$SECONDS" "$1"; }
-fail() { echo "$1" >&2 && exit 1; }
 refused() { # TEXT ARGUMENT...
   if "$quorate" "${@:2}" 2>"$dir/error"; then fail "it succeeded: ${*:2}"; fi
   grep -F -- "$1" "$dir/error" || fail "$(cat "$dir/error")"

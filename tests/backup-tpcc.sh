@@ -13,8 +13,6 @@ sums="(SELECT sum(w_ytd) FROM warehouse), (SELECT sum(d_next_o_id) FROM district
   (SELECT sum(c_balance) FROM customer), (SELECT sum(s_ytd) FROM stock)"
 moments=()
 
-step() { printf '%4d s  %s\n' "$SECONDS" "$1"; }
-fail() { echo "$1" >&2 && exit 1; }
 note_moment() { # NODE: an ID, and the sums as of it
   local id
   sleep "$pause"
@@ -25,12 +23,6 @@ destroy() { stop_all && rm -rf "$dir"/n?; }
 check() {
   "$quorate" bench tpcc check --url "$(url 1)" -w "$warehouses" >"$dir/conditions" || fail "$(cat "$dir/conditions")"
   "$quorate" check "$dir/n1" >"$dir/findings" || fail "$(cat "$dir/findings")"
-}
-three_nodes() {
-  start 1
-  join 2 1
-  join 3 1
-  await is_healthy 1
 }
 
 step "three nodes; loading"

@@ -1,7 +1,8 @@
 #!/bin/bash
 # Tables are created, filled and dropped on three nodes, while nodes 2 and 3 are killed in turn. Passes if every table had its
-# rows, and ranges, disk, memory and open files come back to where they began. Caches, memtables and the log must fill first, so
-# the last three begin at their peaks in the first quarter of the time. Node 1 runs throughout, so that a leak shows. Needs Linux.
+# rows, and ranges, disk, memory and open files come back to where they began. Caches and memtables must fill first, so the last three
+# begin at their peaks in the first quarter of the time. The Raft log keeps its files for reuse, and has a fixed limit instead.
+# Node 1 runs throughout, so that a leak shows. Needs Linux.
 #
 #   [QUORATE=PATH] [ROWS=100000] [SETTLE=300] tests/left-alone.sh [SECONDS]
 #
@@ -10,16 +11,16 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . benches/nodes.sh
 length=${1:-3600} rows=${ROWS:-100000} settle=${SETTLE:-300}
-figures=(ranges disk_kib memory_kib open_files)
-# Ranges must come back exactly. The log keeps files for reuse, and the allocator pages.
-slack=(0 $((64 << 10)) $((64 << 10)) 8)
+figures=(ranges disk_kib memory_kib open_files log_kib)
+# Ranges must come back exactly. The engine does not merge for less than 32 MiB, and the allocator keeps pages. The log is purged from
+# 256 MiB on, in files of 32 MiB.
+slack=(0 $((32 << 10)) $((64 << 10)) 8 $((384 << 10)))
 
-step() { printf '%4d s  %s\n' "$SECONDS" "$1"; }
-fail() { echo "$1" >&2 && exit 1; }
 quietly() { sql "$@" >/dev/null 2>>"$dir/errors"; }
 
 ranges() { sql "$1" 'SELECT count(*) FROM quorate.ranges'; }
-disk_kib() { { du -sk "$dir/n$1" 2>/dev/null || true; } | cut -f1; }
+disk_kib() { { du -sk --exclude log "$dir/n$1" 2>/dev/null || true; } | cut -f1; }
+log_kib() { { du -sk "$dir/n$1/log" 2>/dev/null || true; } | cut -f1; }
 memory_kib() { awk '/^RssAnon/ { print $2 }' "/proc/${pids[$1]}/status"; }
 open_files() { find "/proc/${pids[$1]}/fd" -mindepth 1 2>/dev/null | wc -l; }
 largest() { for n in 1 2 3; do "$1" "$n"; done | sort -n | tail -n 1; } # FIGURE
@@ -64,7 +65,7 @@ await is_healthy 1
 for setting in retention=20s range_size=4MB merge_after=10s; do
   "$quorate" cluster settings --set "$setting" "$dir/n1" >/dev/null
 done
-before=("$(ranges 1)" 0 0 0) now=()
+before=("$(ranges 1)" 0 0 0 0) now=()
 
 warm=$((SECONDS + length / 4)) end=$((SECONDS + length)) count=0
 while [ "$SECONDS" -lt "$end" ]; do

@@ -9,8 +9,6 @@ cd "$(dirname "$0")/.."
 . benches/nodes.sh
 warehouses=${WAREHOUSES:-1} clients=${CLIENTS:-3}
 
-step() { printf '%4d s  %s\n' "$SECONDS" "$1"; }
-
 step "one node; loading"
 start 1
 "$quorate" cluster settings --set "range_size=${RANGE_SIZE:-16MB}" "$dir/n1" >/dev/null

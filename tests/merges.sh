@@ -13,10 +13,7 @@ ranges() { sql 1 'SELECT count(*) FROM quorate.ranges'; }
 has_merged() { [ "$(ranges)" -lt "$1" ]; }
 is_upgraded() { [ "$(sql "$1" 'SHOW cluster_version')" -ge 4 ]; }
 
-start 1
-join 2 1
-join 3 1
-await is_healthy 1
+three_nodes
 sql 1 'CREATE TABLE kept (id serial PRIMARY KEY)'
 sql 1 'CREATE TABLE dropped (id int PRIMARY KEY, data text)'
 sql 1 "ALTER TABLE dropped SPLIT AT VALUES $(seq -s, -f '(%g)' 100 100 9900)"

@@ -12,8 +12,6 @@ warehouses=${WAREHOUSES:-1} clients=${CLIENTS:-3} pause=${PAUSE:-5}
 tables=(warehouse district customer history orders new_order item stock order_line)
 target="postgres://root@127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2)),127.0.0.1:$((port + 3))/postgres"
 
-step() { printf '%4d s  %s\n' "$SECONDS" "$1"; }
-fail() { echo "$1" >&2 && exit 1; }
 tpcc() { "$quorate" bench tpcc "$1" --quiet --url "$2" -w "$warehouses" "${@:3}"; } # STEP URL [FLAG...]
 check() { tpcc check "$1" >"$dir/conditions" || fail "$(cat "$dir/conditions")"; }
 orders() { psql -qAt "$1" -c 'SELECT count(*) FROM orders'; }
