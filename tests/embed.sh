@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs README's example as a program outside of the checkout: once with the crate from a git address (the last commit), once
-# from the archives of `cargo package`. Both builds share one target folder, which later runs reuse.
+# Installs Quorate as users do, outside of the checkout: from a git address (the last commit), and from the archives of `cargo package`.
+# From each, README's example and the command must run. The builds are not optimized, and share a target folder that later runs reuse.
 #
 #   tests/embed.sh [PROGRAM...]
 #
@@ -9,50 +9,67 @@ set -euo pipefail
 programs=()
 for program in "$@"; do programs+=("$(realpath "$program")"); done
 root=$(cd "$(dirname "$0")/.." && pwd)
-export CARGO_TARGET_DIR=$root/target/embed CARGO_PROFILE_DEV_DEBUG=0 CARGO_INCREMENTAL=0
+export CARGO_TARGET_DIR=$root/target/embed CARGO_PROFILE_DEV_DEBUG=0 CARGO_PROFILE_DEV_OPT_LEVEL=0 CARGO_INCREMENTAL=0
 outside=$(mktemp -d)
 trap 'rm -rf "$outside"' EXIT
 cp "$root/rust-toolchain.toml" "$outside"
 
-# example NAME README MANIFEST_LINES. There is no lock file: a new program gets the newest dependencies.
-example() {
-  cargo new --quiet --vcs none "$outside/$1"
-  cd "$outside/$1"
-  printf 'tokio = { version = "1", features = ["macros", "rt-multi-thread"] }\n%s\n' "$3" >>Cargo.toml
-  awk '/^```rust/ { inside = 1; next } inside && /^```/ { exit } inside' "$2" >src/main.rs
+step() { printf '%4d s  %s\n' "$SECONDS" "$1"; }
+
+# There is no lock file: a new program gets the newest dependencies.
+new_example() { # NAME README FLAG...: the flags tell `cargo add` where the library is
+  cargo new --quiet --vcs none "$1"
+  awk '/^```rust/ { inside = 1; next } inside && /^```/ { exit } inside' "$2" >"$1/src/main.rs"
+  (cd "$1" && cargo add --quiet "${@:3}" && cargo add --quiet tokio --features macros,rt-multi-thread)
+}
+
+run_example() { # NAME
   # The second run finds what the first has committed.
   for balance in 90 80; do
-    cargo run --quiet | diff - <(echo "balance left: $balance")
+    (cd "$1" && "$CARGO_TARGET_DIR/debug/$1") | diff - <(echo "balance left: $balance")
   done
-  echo "$1: ok"
 }
+
+run_command() { "$1" sql -e 'SELECT 6 * 7' | grep -w 42 >/dev/null; }
 
 cd "$root"
 rm -rf "$CARGO_TARGET_DIR/package"
 cargo package --quiet --workspace --exclude quorate-tests --locked --no-verify --allow-dirty
+cd "$outside"
+git clone --quiet "$root" repository
+
+cargo install --quiet --debug --root installed --locked --git "file://$outside/repository" quorate-cli
+run_command installed/bin/quorate
+step 'the command from git works'
+
+new_example from-git repository/README.md quorate --git "file://$outside/repository"
+(cd from-git && cargo build --quiet)
+run_example from-git
+step 'the library from git works'
+
+# One workspace holds all users of the archives, so that the library is built once for them.
+mkdir -p archives users
 patches=
 for archive in "$CARGO_TARGET_DIR"/package/*.crate; do
   name=$(basename "${archive%-[0-9]*}")
-  mkdir "$outside/$name"
+  mkdir "archives/$name"
   # -m: with the fixed times of an archive, cargo would take changed sources for built.
-  tar -xmzf "$archive" -C "$outside/$name" --strip-components 1
-  ls "$outside/$name"/{README.md,LICENSE-MIT,LICENSE-APACHE} >/dev/null
-  patches+=$'\n'"$name = { path = \"../$name\" }"
+  tar -xmzf "$archive" -C "archives/$name" --strip-components 1
+  ls "archives/$name"/{README.md,LICENSE-MIT,LICENSE-APACHE} >/dev/null
+  if [ "$name" != quorate-cli ]; then patches+="$name = { path = \"../archives/$name\" }"$'\n'; fi
 done
-
-git clone --quiet "$root" "$outside/repository"
-example from-git "$outside/repository/README.md" "quorate = { git = \"file://$outside/repository\" }"
-example from-package "$outside/quorate/README.md" $'quorate = "*"\n[patch.crates-io]'"$patches"
-
+mv archives/quorate-cli users
+cd users
+new_example from-package ../archives/quorate/README.md quorate --path "$outside/archives/quorate"
 for program in "${programs[@]}"; do
-  cd "$(mktemp -d "$outside/program.XXXX")"
-  cp -r --no-preserve=mode "$program/src" .
-  { sed '/^quorate = /s/path = "[^"]*"/version = "*"/' "$program/Cargo.toml" && echo "[patch.crates-io]$patches"; } >Cargo.toml
-  cargo run --quiet
+  name=$(sed -n 's/^name = "\(.*\)"/\1/p' "$program/Cargo.toml")
+  cp -r --no-preserve=mode "$program" "$name"
+  sed -i '/^quorate = /s/path = "[^"]*"/version = "*"/; /^\[workspace\]/d' "$name/Cargo.toml"
 done
-
-cd "$outside/quorate-cli"
-echo "[patch.crates-io]$patches" >>Cargo.toml
-rm Cargo.lock
-cargo run --quiet -- sql -e 'SELECT 6 * 7' | grep -w 42 >/dev/null
-echo 'command from the package: ok'
+printf '[workspace]\nresolver = "3"\nmembers = ["*"]\n[patch.crates-io]\n%s' "$patches" >Cargo.toml
+cargo build --quiet
+run_command "$CARGO_TARGET_DIR/debug/quorate"
+run_example from-package
+shopt -s nullglob
+for name in written-against-*; do (cd "$name" && "$CARGO_TARGET_DIR/debug/$name"); done
+step "the command, the library and ${#programs[@]} programs of earlier releases work from the archives"

@@ -1,0 +1,43 @@
+#!/usr/bin/env bash
+# The directories and the backup in this folder give the answers of their releases, and the command has the flags of each.
+# shell/tests/faults/released.rs asks the same of the tests' own build.
+#
+#   [QUORATE=PATH] tests/released/open.sh
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+. benches/nodes.sh
+
+unpack() { stop_all && rm -rf "$dir"/n? && tar -xf "tests/released/$1" -C "$dir"; }
+answers() { # ARCHIVE [LINE]: those of the archive's release, without that line
+  local folder
+  folder=$(dirname "tests/released/$1")
+  psql -XqAt "$(url 1)" -f "$folder/ask.sql" | diff <(grep -vxF "${2:-no line}" "$folder/answers.txt") -
+  step "$1"
+}
+one_node() { # ARCHIVE
+  unpack "$1" && mv "$dir/one" "$dir/n1"
+  start 1
+  answers "$1"
+}
+cluster() { # ARCHIVE PORT [LINE]: the nodes look for each other on the ports above this one
+  unpack "$1" && mv "$dir"/c/n? "$dir"
+  for n in 1 2 3; do node_port=$2 launch "$n"; done
+  for n in 1 2 3; do await holds "$n" 'SELECT true'; done
+  answers "$1" "${3:-}"
+}
+
+one_node format1-one-node.tar.xz
+cluster format1-three-nodes.tar.xz 7220 second2
+one_node a69c219/format2-one-node.tar.xz
+cluster a69c219/format2-three-nodes.tar.xz 7050
+one_node bb6cd4dd/format2-one-node.tar.xz
+
+# The backup was made before a transaction was prepared.
+unpack bb6cd4dd/backup-store.tar.xz
+"$quorate" restore "$dir/store" "$dir/n1"
+start 1
+answers bb6cd4dd/backup-store.tar.xz 'left open'
+
+tests/released/flags.sh "$quorate" >"$dir/flags"
+if grep -vxFf "$dir/flags" tests/released/flags.txt tests/released/*/flags.txt; then fail 'these flags are gone'; fi
+step 'five directories and a backup give their answers, and no flag is gone'
