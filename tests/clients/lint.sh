@@ -8,14 +8,16 @@ trap 'rm -rf "$scratch"' EXIT
 tools=${LINT_CACHE:-$scratch}
 mkdir -p "$tools"
 
-shellcheck --external-sources tests/clients/*.sh tests/clients/*/*.sh tests/released/flags.sh tests/released/backup.sh tests/released/binaries.sh tests/backup-*.sh benches/backup.sh tests/migrate-tpcc.sh benches/replication.sh benches/postgres.sh tests/console/run.sh tests/prometheus.sh ops/member.sh benches/queries.sh benches/changes.sh benches/vectors.sh
+shellcheck --external-sources .ci/* ops/*.sh tests/{backup-*,compose,embed,migrate-tpcc,parts,planted,prometheus}.sh tests/console/*.sh \
+  tests/clients/*.sh tests/clients/*/*.sh tests/released/{backup,binaries,flags,open,upgrade}.sh \
+  benches/{backup,changes,postgres,queries,replication,vectors}.sh
 rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
 javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
 [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
 "$tools/venv/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.14.*' 'mypy==1.18.*'
-"$tools/venv/bin/ruff" check --no-cache tests/clients benches/queries benches/vectors
-for client in tests/clients/*.py tests/clients/*/ benches/queries/ benches/vectors/; do
+"$tools/venv/bin/ruff" check --no-cache tests/clients benches/queries benches/report benches/vectors
+for client in tests/clients/*.py tests/clients/*/ benches/queries/ benches/report/ benches/vectors/; do
   [ -f "$client" ] || compgen -G "$client*.py" >/dev/null || continue
   "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$client"
 done

@@ -4,6 +4,7 @@ mod layers;
 mod patterns;
 mod planted;
 mod prose;
+mod scripts;
 
 pub use planted::unfound;
 
@@ -101,22 +102,27 @@ pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
         check_invariants(root, folder, &mut found)?;
     }
     prose::check_pages(root, &mut found)?;
+    scripts::check_scripts(root, &mut found)?;
+    found.sort();
+    Ok(found)
+}
+
+fn files(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            found.extend(files(&path)?);
+        } else {
+            found.push(path);
+        }
+    }
     found.sort();
     Ok(found)
 }
 
 fn sources(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
-    let mut files = Vec::new();
-    for entry in fs::read_dir(folder)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            files.extend(sources(&path)?);
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
-            files.push(path);
-        }
-    }
-    files.sort();
-    Ok(files)
+    Ok(files(folder)?.into_iter().filter(|file| file.extension().is_some_and(|extension| extension == "rs")).collect())
 }
 
 /// Whether a file holds unit tests, which are exempt from the rules about arrows.

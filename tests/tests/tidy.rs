@@ -71,6 +71,27 @@ fn vague_comments_and_stale_references_are_found() {
 }
 
 #[test]
+fn a_script_that_ci_does_not_run_is_refused() {
+    let root = tidy_workspace();
+    let script = |file: &str, text: &str| {
+        let file = root.path().join(file);
+        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+        std::fs::write(file, format!("#!/bin/sh\n{text}\n")).unwrap();
+    };
+    script(".ci/run", "shellcheck tests/linted.sh\n  # tests/mentioned.sh\ntests/outer.sh");
+    script(".ci/release", "for client in tests/clients/*/run.sh; do part $client; done");
+    script("tests/outer.sh", "python3 benches/inner.py");
+    script("tests/lost.sh", "tests/lost.sh; tests/with-lost.sh");
+    let leaves = ["tests/linted.sh", "tests/mentioned.sh", "tests/with-lost.sh", "benches/inner.py"];
+    for file in leaves.into_iter().chain(["tests/clients/a/run.sh", "tests/clients/a/other.sh"]) {
+        script(file, "");
+    }
+    let found = findings(root.path()).unwrap();
+    let names: Vec<_> = found.iter().map(|it| it.file.file_stem().unwrap().to_str().unwrap()).collect();
+    assert_eq!(names, ["other", "linted", "lost", "mentioned", "with-lost"]);
+}
+
+#[test]
 fn a_planted_bug_without_a_finder_is_refused() {
     let root = tidy_workspace();
     let write = |file: &str, text: &str| std::fs::write(root.path().join(file), text).unwrap();

@@ -1,0 +1,47 @@
+"""Draws speeds against the peers as an SVG: bars on a logarithmic axis, which start at the peer's speed."""
+
+from html import escape
+from math import log2
+
+from figures import Comparison
+
+WIDTH, ROW, MARGIN = 860, 19, 34
+# The place of speed 1, and the length of a doubling.
+AXIS, DOUBLING = 600, 56
+# Bars end at a sixteenth, and at sixteen times.
+DOUBLINGS = 4
+FASTER, SLOWER = "#2166ac", "#c8502c"
+
+
+def place(speed: float) -> float:
+    return AXIS + DOUBLING * max(-DOUBLINGS, min(DOUBLINGS, log2(speed)))
+
+
+def text(x: float, y: float, words: str, style: str = "") -> str:
+    return f'<text x="{x:.0f}" y="{y:.0f}" {style}>{escape(words.replace("`", ""))}</text>'
+
+
+def bar(y: int, row: Comparison) -> list[str]:
+    end, is_faster = place(row.speed), row.speed >= 1
+    # The number stands on the empty side of the axis.
+    number = text(AXIS + (-6 if is_faster else 6), y, f"{row.speed:.2f}", f'text-anchor="{"end" if is_faster else "start"}"')
+    shape = f'<rect x="{min(AXIS, end):.0f}" y="{y - 11}" width="{max(abs(end - AXIS), 1):.0f}" height="13" fill="{FASTER if is_faster else SLOWER}"/>'
+    return [text(28, y, row.work), shape, number]
+
+
+def draw(groups: dict[str, list[Comparison]]) -> str:
+    y, body = MARGIN + ROW, []
+    for title, rows in groups.items():
+        y += ROW + 6
+        body.append(text(14, y, title, 'font-weight="bold"'))
+        for row in rows:
+            if row.is_charted:
+                y += ROW
+                body += bar(y, row)
+    grid = [text(AXIS - 10, 20, "Quorate is slower", f'text-anchor="end" fill="{SLOWER}"'), text(AXIS + 10, 20, "Quorate is faster", f'fill="{FASTER}"')]
+    for power in range(-DOUBLINGS, DOUBLINGS + 1):
+        x = place(2.0**power)
+        grid.append(f'<path d="M{x:.0f} {MARGIN + ROW}V{y + 8}" stroke="{"#ddd" if power else "#555"}"/>')
+        grid.append(text(x, MARGIN + 12, f"{2**power}" if power >= 0 else f"1/{2**-power}", 'text-anchor="middle" fill="#555"'))
+    head = f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {y + 16}" width="{WIDTH}" font-family="sans-serif" font-size="13" fill="#222">'
+    return "\n".join([head, '<rect width="100%" height="100%" fill="#fff"/>', *grid, *body, "</svg>\n"])

@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# Tests .ci/parts.sh, the runner of .ci/release, with parts that take no time. Needs root, as the runner does.
+set -euo pipefail
+runner=$(cd "$(dirname "$0")/.." && pwd)/.ci/parts.sh
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+
+cat >list <<'END'
+set -euo pipefail
+results=results version=${VERSION:-one} budget=3000 least_share=7 longest=${LONGEST:-600}
+. "$RUNNER"
+stage 1
+part base '' 'echo base >>ran'
+part brittle '' 'echo brittle >>ran; test -e mended; echo mended'
+stage 2
+part after 'base brittle' 'echo after >>ran'
+part leaks '' 'exec 3>leak; flock 3; setsid sleep 600 & echo leaks >>ran'
+part hangs '' 'exec 3>hang; flock 3; echo begun; sleep ${HANG:-0}'
+shared_stage 2
+for seeds in seeds-{1,2,3}; do part "$seeds" base 'echo "share $SHARE"'; done
+run_parts "$@"
+END
+
+run() { # STATUS PARTS ARGUMENT...: the run ends with this status, and these of the parts that note it have run
+  local status=0
+  : >ran
+  RUNNER=$runner bash list "${@:3}" >out 2>&1 || status=$?
+  if [ "$status" != "$1" ] || [ "$(sort ran | paste -sd ' ')" != "$2" ]; then cat out ran && echo "line ${BASH_LINENO[0]}: status $status" && exit 1; fi
+}
+shows() { grep -Eq "$1" out || { cat out && echo "line ${BASH_LINENO[0]}: no $1" && exit 1; }; }
+
+run 1 'base brittle leaks'
+shows '^brittle +FAILED'
+shows '^after +NOT RUN .* it needs the part brittle'
+shows '^seeds-3 +passed .* share 1[2-5][0-9]{2}$'
+shows '^one: 6 of 8 parts have passed'
+flock --nonblock leak true
+
+touch mended
+run 0 'after base brittle' --resume
+shows '^one: 8 of 8 parts have passed'
+run 0 '' --resume
+VERSION=two run 0 'after base brittle leaks' --resume
+
+run 0 base 'seeds-[12]'
+shows '^seeds-2 +passed .* share 7$'
+shows '^one: 3 of 8 parts have passed'
+HANG=600 LONGEST=1 run 1 '' hangs
+shows '^hangs +TIMED OUT'
+run 2 '' unknown
+
+# A run that is interrupted ends its parts, and still shows the table.
+rm results/hangs.*
+HANG=600 RUNNER=$runner bash list hangs >out 2>&1 &
+until [ -s results/hangs.log ]; do sleep 0.05; done
+kill $!
+wait $! && exit 1
+shows '^hangs +NOT RUN'
+flock --timeout 60 hang true
+echo 'the runner of parts works'
