@@ -1,45 +1,63 @@
 # shellcheck shell=bash
 # Runs a list of parts, and ends with a table of their results. Sourced by a script that lists the parts and then calls `run_parts "$@"`.
 #
-#   stage LANES                  the parts after it begin when all before it have ended, and run LANES at a time
-#   shared_stage LANES           the same for open-ended parts, which run for $SHARE seconds: equal shares of the time that is left
-#   part NAME NEEDS COMMAND      NEEDS names parts of earlier stages, with spaces between them; COMMAND is a line of bash
+#   stage KIND LANES           the parts after it begin when all before it have ended, and run LANES at a time. KIND is one of
+#     setup                      they run again whenever a part needs them, since what they made may be gone
+#     fixed                      they take the time that they need
+#     open                       they run fresh seeds for $SHARE seconds, an equal share of the time that is left. Other seeds
+#                                would hide a failure, so it stands until the version changes.
+#   part NAME NEEDS COMMAND    NEEDS names parts of earlier stages, with spaces between them; COMMAND is a script of bash
 #
-# A part may use the 100 ports from $PORT on. It has a namespace of processes, so nothing that it starts outlives it. Its output goes
-# to $results/NAME.log, and the table shows the last line. The sourcing script sets:
+# A part has the 100 ports from $PORT on, a $TMPDIR that is kept if it fails, and a namespace of processes, so that nothing outlives it.
+# Its output goes to $results/NAME.log, and the table shows the last line. The sourcing script defines:
 #
-#   results    a folder for logs and results       budget        seconds for a whole run
-#   version    what is being tested                least_share   seconds of an open-ended part at least, and in a partial run
-#                                                  longest       seconds after which a part is killed
-: "${results:?}" "${version:?}" "${budget:?}" "${least_share:?}" "${longest:?}"
+#   version    a function that names what is being tested    budget        seconds for a whole run
+#   results    a folder for logs and results                 least_share   seconds of an open part at least, and in a partial run
+#   scratch    a folder for those of TMPDIR                  longest       seconds after which a part is killed
+: "${results:?}" "${scratch:?}" "${budget:?}" "${least_share:?}" "${longest:?}"
 
-names=() lanes_of=() is_shared=()
+tested=$(version) names=() kinds=() lanes=()
 declare -A stage_of needs_of command_of is_chosen
 
-stage() { lanes_of+=("$1") is_shared+=(0); }
-shared_stage() { lanes_of+=("$1") is_shared+=(1); }
+stage() { kinds+=("$1") lanes+=("$2"); }
 part() {
   names+=("$1")
-  stage_of[$1]=$((${#lanes_of[@]} - 1)) needs_of[$1]=$2 command_of[$1]=$3
+  stage_of[$1]=$((${#kinds[@]} - 1)) needs_of[$1]=$2 command_of[$1]=$3
 }
 
-clock() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); } # SECONDS
-ticks() { awk '$1 == "cpu" { for (at = 2; at <= 9; at++) all += $at; printf "%.0f %.0f\n", all, $9 }' /proc/stat; } # all, and stolen
-record() { printf '%s\t%s\t%s\n' "$2" "$3" "$version" >"$results/$1.result"; } # NAME OUTCOME SECONDS
-has_passed() { [ "$(cut -f 1,3 "$results/$1.result" 2>/dev/null)" = "passed"$'\t'"$version" ]; } # NAME
+kind_of() { echo "${kinds[${stage_of[$1]}]}"; }
+clock() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
+# All ticks of the processors, and those that the host of a virtual machine has withheld.
+ticks() { awk '$1 == "cpu" { for (at = 2; at <= 9; at++) all += $at; printf "%.0f %.0f\n", all, $9 }' /proc/stat; }
+record() { printf '%s\t%s\t%s\t%s\n' "$2" "$tested" "${3:-0}" "${4:-0}" >"$results/$1.result"; } # NAME OUTCOME [SECONDS CPU_SECONDS]
+has_passed() { [ "$(cut -f 1,2 "$results/$1.result" 2>/dev/null)" = "passed"$'\t'"$tested" ]; }
+failed_log() { echo "$results/failed/$tested/$1.log"; }
+
+execute() { # NAME LIMIT
+  rm -rf "${scratch:?}/$1" && install -d -m 1777 "$scratch/$1"
+  # The first process of a namespace must reap orphans, as bash does. So it also gets their CPU time.
+  # shellcheck disable=SC2016
+  TMPDIR=$scratch/$1 setpriv --pdeathsig KILL unshare --pid --mount-proc --kill-child bash -c '
+    timeout --foreground --kill-after 10 "$0" bash -euo pipefail -c "$1"
+    status=$? && times >"$TMPDIR/.times" && exit "$status"' "$2" "${command_of[$1]}" >"$results/$1.log" 2>&1 </dev/null 9>&-
+}
 
 run_part() { # NAME
-  local began=$SECONDS limit=$((longest + ${SHARE:-0})) outcome=passed need
+  local began=$SECONDS limit=$((longest + ${SHARE:-0})) outcome=passed need cpu
   for need in ${needs_of[$1]}; do
     has_passed "$need" || { echo "it needs the part $need" >"$results/$1.log" && return; }
   done
-  # The first process of a namespace must reap orphans, as bash does. `exit` keeps bash from replacing itself.
-  # shellcheck disable=SC2016
-  setpriv --pdeathsig KILL unshare --pid --mount-proc --kill-child \
-    bash -c 'timeout --foreground --kill-after 10 "$0" bash -euo pipefail -c "$1"; exit' "$limit" "${command_of[$1]}" \
-    >"$results/$1.log" 2>&1 </dev/null 9>&- || outcome=FAILED
-  if [ "$outcome" = FAILED ] && [ $((SECONDS - began)) -ge "$limit" ]; then outcome='TIMED OUT'; fi
-  record "$1" "$outcome" $((SECONDS - began))
+  if [ "$(kind_of "$1")" = open ] && [ -e "$(failed_log "$1")" ]; then
+    cp "$(failed_log "$1")" "$results/$1.log" && record "$1" FAILED && return
+  fi
+  if ! execute "$1" "$limit"; then
+    if [ $((SECONDS - began)) -ge "$limit" ]; then outcome='TIMED OUT'; else outcome=FAILED; fi
+    install -D -m 644 "$results/$1.log" "$(failed_log "$1")"
+  fi
+  cpu=$(awk -F '[ms ]+' 'END { printf "%d", 60 * ($1 + $3) + $2 + $4 }' "$scratch/$1/.times" 2>/dev/null) || true
+  if [ "$outcome" = passed ]; then rm -rf "${scratch:?}/$1"; fi
+  if [ "$(version)" != "$tested" ]; then outcome=STALE && echo 'the source has changed during the run' >>"$results/$1.log"; fi
+  record "$1" "$outcome" $((SECONDS - began)) "$cpu"
   printf '%7s  %s: %s after %s\n' "$(clock "$SECONDS")" "$1" "$outcome" "$(clock $((SECONDS - began)))"
 }
 
@@ -55,10 +73,13 @@ run_stage() { # LANES NAME...
   wait
 }
 
-choose() { # NAME: with all that it needs
+choose() { # NAME [resumed]: with all that it needs; in a resumed run, without those that have passed
   local need
+  if [ -n "${2:-}" ] && has_passed "$1"; then return; fi
   is_chosen[$1]=1
-  for need in ${needs_of[$1]}; do choose "$need"; done
+  for need in ${needs_of[$1]}; do
+    if [ "$(kind_of "$need")" = setup ]; then choose "$need"; else choose "$need" "${2:-}"; fi
+  done
 }
 
 choose_matching() { # PATTERN
@@ -71,51 +92,55 @@ choose_matching() { # PATTERN
 }
 
 table() { # NAME...: fails unless all have passed
-  local name outcome seconds last failed=()
-  printf '\n%-30s %-9s %6s  %s\n' part result time 'last line'
+  local name outcome seconds cpu last failed=()
+  printf '\n%-30s %-9s %6s %6s  %s\n' part result time CPU 'last line'
   for name in "$@"; do
-    IFS=$'\t' read -r outcome seconds _ <"$results/$name.result"
+    IFS=$'\t' read -r outcome _ seconds cpu <"$results/$name.result"
+    if ! has_passed "$name"; then failed+=("$name"); elif [ -e "$(failed_log "$name")" ]; then outcome=retried; fi
     last=$(tail -c 4000 "$results/$name.log" | tr -s '\r\t ' '\n  ' | sed 's/^ //; /^$/d' | tail -n 1)
-    printf '%-30s %-9s %6s  %.110s\n' "$name" "$outcome" "$(clock "$seconds")" "$last"
-    has_passed "$name" || failed+=("$name")
+    printf '%-30s %-9s %6s %6s  %.100s\n' "$name" "$outcome" "$(clock "$seconds")" "$(clock "$cpu")" "$last"
   done
   printf '\n%s: %d of %d parts have passed, after %s. The logs are in %s.\n' \
-    "$version" $(($# - ${#failed[@]})) "${#names[@]}" "$(clock "$SECONDS")" "$results"
-  # On a virtual machine, other guests slow a run down and disturb its figures.
-  { echo "$ticks_before" && ticks; } | awk 'NR == 1 { all = $1; stolen = $2 }
-    END { if ($2 - stolen > ($1 - all) / 50) printf "The host withheld %.0f %% of the processors\047 time.\n", 100 * ($2 - stolen) / ($1 - all) }'
+    "$tested" $(($# - ${#failed[@]})) "${#names[@]}" "$(clock "$SECONDS")" "$results"
+  if [ -d "$results/failed/$tested" ]; then echo "The logs of failures, also of retried parts, are in $results/failed/$tested."; fi
+  if [ "$SECONDS" -gt "$budget" ]; then echo "That is $(clock $((SECONDS - budget))) longer than a run should take."; fi
+  echo "$ticks_before $(ticks)" |
+    awk '$4 - $2 > ($3 - $1) / 50 { printf "The host withheld %.0f %% of the CPU time, which disturbs the figures.\n", 100 * ($4 - $2) / ($3 - $1) }'
   [ "${#failed[@]}" = 0 ] || { echo "Not passed: ${failed[*]}" && return 1; }
 }
 
 run_parts() { # [--list | --resume | PATTERN...]
-  local name pattern at due shown=() share ticks_before
+  local name pattern at due shown=() rounds share ticks_before
   ticks_before=$(ticks)
   case ${1:-} in
     --list) for name in "${names[@]}"; do printf '%-30s %s\n' "$name" "${command_of[$name]}"; done && return ;;
-    --resume) for name in "${names[@]}"; do has_passed "$name" || choose "$name"; done ;;
-    -*) sed -n '2,/^[^#]/s/^# \?//p' "$0" >&2 && exit 2 ;;
+    --resume) for name in "${names[@]}"; do choose "$name" resumed; done ;;
+    -*) sed -n '2,/^[^#]/{ /shellcheck/d; s/^# \?//p }' "$0" >&2 && exit 2 ;;
     *) for pattern in "${@:-*}"; do choose_matching "$pattern"; done ;;
   esac
   mkdir -p "$results"
   exec 9>"$results/lock"
   flock --nonblock 9 || { echo "another run is using $results" >&2 && exit 2; }
+  rm -f "$results/table"
   for name in "${names[@]}"; do
-    if [ -n "${is_chosen[$name]:-}" ]; then record "$name" 'NOT RUN' 0 && : >"$results/$name.log"; fi
+    if [ -n "${is_chosen[$name]:-}" ]; then record "$name" 'NOT RUN' && : >"$results/$name.log"; fi
     if [ -n "${is_chosen[$name]:-}" ] || [ "${1:-}" = --resume ]; then shown+=("$name"); fi
   done
-  trap 'kill $(jobs -p) 2>/dev/null || true; wait; table "${shown[@]}" || exit 130' INT TERM
+  trap 'kill $(jobs -p) 2>/dev/null || true; wait; table "${shown[@]}" || true; exit 130' INT TERM
 
-  for at in "${!lanes_of[@]}"; do
+  for at in "${!kinds[@]}"; do
     due=()
     for name in "${names[@]}"; do
       if [ -n "${is_chosen[$name]:-}" ] && [ "${stage_of[$name]}" = "$at" ]; then due+=("$name"); fi
     done
     [ "${#due[@]}" -gt 0 ] || continue
-    if ((is_shared[at])); then
-      share=$(($# > 0 ? 0 : (budget - SECONDS) / ((${#due[@]} - 1) / lanes_of[at] + 1)))
-      SHARE=${SHARE:-$((share > least_share ? share : least_share))} run_stage "${lanes_of[at]}" "${due[@]}"
+    if [ "${kinds[at]}" = open ]; then
+      # The last seed of a part ends after its share, for which each round has half a minute.
+      rounds=$(((${#due[@]} - 1) / lanes[at] + 1))
+      share=$(($# > 0 ? 0 : (budget - SECONDS) / rounds - 30))
+      SHARE=${SHARE:-$((share > least_share ? share : least_share))} run_stage "${lanes[at]}" "${due[@]}"
     else
-      run_stage "${lanes_of[at]}" "${due[@]}"
+      run_stage "${lanes[at]}" "${due[@]}"
     fi
   done
   table "${shown[@]}" | tee "$results/table"

@@ -27,7 +27,7 @@ measure "full backup" sql 1 "BACKUP INTO '$dir/store'"
 sql 1 "UPDATE account SET note = 'changed' WHERE id IN (SELECT generate_series(1, $rows, $rows / 1000))"
 measure "incremental backup of 1,000 rows" sql 1 "BACKUP INTO '$dir/store'"
 measure "pg_dump -Fc of the node" pg_dump -Fc -f "$dir/dump" "$(url 1)"
-measure "CHECK TABLE" sql 1 "CHECK TABLE account"
+measure "quorate check" "$quorate" check "$dir/n1"
 if [ -n "${POSTGRES:-}" ]; then
   psql -q -v ON_ERROR_STOP=1 "$POSTGRES" -c "$table" -c "\\copy account from '$dir/rows'" -c "VACUUM account"
   measure "pg_dump -Fc of PostgreSQL" pg_dump -Fc -t account -f "$dir/dump" "$POSTGRES"

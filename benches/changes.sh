@@ -38,7 +38,8 @@ table() {
   fill big "$rows"
   sleep 20
   disk "after the load"
-  local before commit
+  local before commit loaded
+  loaded=$(du -sk "$dir/q1/state" | cut -f1)
   before=$(sql "select quorate.create_cursor('bench')")
   sql "update big set n = -1 where id in (select i * $((rows / 1000)) from generate_series(1, 1000) i)"
   commit=$(sql "select max(commit_id) from quorate.changes($before)")
@@ -48,7 +49,9 @@ table() {
   quorate_node 1 && answers 1
   sql "select 1 from big limit 1" >/dev/null
   timed "the same after a restart" "select count(*) from quorate.changes($before)"
+  [ "$(sql "select count(*) from quorate.changes($before)")" = 1000 ]
   timed "UNDO of them" "undo transaction $commit"
+  [ "$(sql "select count(*) from big where n = -1")" = 0 ]
   sql "drop table big"
   timed "UNDROP" "undrop table big"
   sql "select quorate.drop_cursor('bench')" >/dev/null
@@ -57,6 +60,7 @@ table() {
     sleep 30
     disk "$waited s after DROP"
   done
+  [ "$(du -sk "$dir/q1/state" | cut -f1)" -lt $((loaded / 2)) ]
   stop_all
   rm -r "$dir/q1"
 }
@@ -76,7 +80,7 @@ feed() {
       orders=$(tpcc "$url" prepared "$run" 0)
       echo "$orders" >>"$dir/$kind.orders"
       awk -v t=$(($(cpu_ticks) - ticks)) -v o="$orders" -v s="$seconds" 'BEGIN { print t * 10 / (o * s / 60) }' >>"$dir/$kind.cpu"
-      if [ -n "$reader" ]; then kill "$reader" && wait "$reader"; fi
+      if [ -n "$reader" ]; then kill "$reader"; wait "$reader"; fi
     done
   done
   echo "TPC-C beside a feed: new orders $(ratio "$(median <"$dir/feed.orders")" "$(median <"$dir/alone.orders")")," \

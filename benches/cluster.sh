@@ -40,7 +40,8 @@ steady() { # NAME COMMAND...: the steady write load, with the command beside it
   p99=$(cut -d' ' -f3 "$dir/$1".latency.* | sort -n | awk '{ v[NR] = $1 } END { print v[int(NR * 0.99)] / 1000 }')
   rm "$dir/$1".latency.*
   calm=${calm:-$p99}
-  echo "$1: p99 $p99 ms, $(ratio "$p99" "$calm") x calm; $(grep -o 'failed transactions: [0-9]*' "$dir/$1.out")"
+  echo "$1: p99 $p99 ms, $(ratio "$p99" "$calm") x calm"
+  none_failed "$dir/$1.out"
 }
 
 moves() {
@@ -50,6 +51,7 @@ moves() {
   steady calm true
   steady splits split_at < <(for n in $(seq 7); do sleep "$(ratio "$time" 9)" && echo $((n * rows / 8)); done)
   steady moves join 4 1
+  holds 1 'SELECT ranges > 0 FROM quorate.nodes WHERE node_id = 4' || fail 'no replica has moved'
   echo "replicas moved meanwhile: $(sql 1 'SELECT ranges FROM quorate.nodes WHERE node_id = 4')"
 }
 
@@ -61,6 +63,7 @@ under_tpcc() { # NAME COMMAND...: sets $took and $nopm
   "${@:2}"
   took=$(since "$began")
   end_tpcc "$load"
+  judge_tpcc "$1" 0
   nopm=$(python3 -c 'import json, sys; print(round(json.load(sys.stdin)["nopm"]))' <"$dir/$1.json")
 }
 
@@ -89,15 +92,16 @@ failover() {
   local leader other load
   fresh_nodes
   table 1000
+  # So few requests do not draw the leader to the clients' node.
+  { cat "$dir/write.sql" && echo '\sleep 20 ms'; } >"$dir/paced.sql"
   for _ in $(seq 10); do
     leader=$(sql 1 'SELECT lease_holder FROM quorate.ranges ORDER BY range_id DESC LIMIT 1') other=$((leader % 3 + 1))
-    # So few requests do not draw the leader to the clients' node.
-    { cat "$dir/write.sql" && echo '\sleep 20 ms'; } >"$dir/paced.sql"
-    pgbench -n -M prepared -c 2 -T 3 --max-tries 10 -f "$dir/paced.sql" -l --log-prefix "$dir/pause" "$(url "$other")" >/dev/null &
+    pgbench -n -M prepared -c 2 -T 3 --max-tries 10 -f "$dir/paced.sql" -l --log-prefix "$dir/pause" "$(url "$other")" >"$dir/paced.out" &
     load=$!
     sleep 1
     crash "$leader"
     wait "$load"
+    none_failed "$dir/paced.out"
     cut -d' ' -f3 "$dir"/pause.* | sort -n | awk 'END { printf "%.1f\n", $1 / 1e6 - 0.02 }' >>"$dir/pauses"
     rm "$dir"/pause.*
     start "$leader"

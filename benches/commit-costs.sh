@@ -43,8 +43,8 @@ for n in $(seq "$count"); do
   quorate_node "$n" --http-addr "127.0.0.1:$((ports + 20 + n))" "${joining[@]}"
   answers "$n"
 done
-for _ in $(seq 200); do
-  [ "$(psql -qAt "$url" -c "select count(*) from quorate.ranges where cardinality(replicas) <> $count")" = 0 ] && break
+until [ "$(psql -qAt "$url" -c "select count(*) from quorate.ranges where cardinality(replicas) <> $count")" = 0 ]; do
+  [ "$SECONDS" -lt 300 ] || { echo "the ranges did not get $count replicas" >&2 && exit 1; }
   sleep 0.3
 done
 pgbench -i -q -I dtpg -s "$scale" "$url" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }

@@ -19,7 +19,7 @@ while [ $# -gt 0 ]; do
 done
 if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet; fi
 quorate=${QUORATE:-$PWD/target/release/quorate}
-dir=$(mktemp -d /var/tmp/damage.XXXXXX)
+dir=$(mktemp -d "${TMPDIR:-/var/tmp}/damage.XXXXXX")
 trap 'jobs -p | xargs -r kill; wait; rm -rf "$dir"' EXIT
 export PGSSLMODE=disable
 
@@ -82,5 +82,5 @@ touch "$dir/done"
 wait "$reader"
 sql "select message from quorate.events where kind in ('damage', 'replica') order by time"
 echo "reads meanwhile: $(wc -l <"$dir/answers"), wrong or failed: $(grep -cvx 100 "$dir/answers" || true)"
-sql "check table t"
+"$quorate" check "$dir/n1"
 ! grep -vx 100 "$dir/answers"

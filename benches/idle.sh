@@ -59,8 +59,8 @@ failover() { # the node that is killed founded the cluster, and leads the direct
   await all_are_led 2 3
   echo "a node is killed: every range has a leader after $(since "$began")"
   wait "$load"
-  cut -d' ' -f3 "$dir"/latency.* | sort -n | awk 'END { printf "longest pause of clients that write at random: %.1f s; ", $1 / 1e6 - 0.1 }'
-  grep -o 'failed transactions: [0-9]*' "$dir/write.out"
+  cut -d' ' -f3 "$dir"/latency.* | sort -n | awk 'END { printf "longest pause of clients that write at random: %.1f s\n", $1 / 1e6 - 0.1 }'
+  none_failed "$dir/write.out"
 }
 
 form

@@ -6,7 +6,7 @@
 if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet; fi
 quorate=${QUORATE:-$PWD/target/release/quorate}
 port=${PORT:-7600}
-dir=$(mktemp -d /var/tmp/cluster.XXXXXX)
+dir=$(mktemp -d "${TMPDIR:-/var/tmp}/cluster.XXXXXX")
 pids=()
 export PGSSLMODE=disable
 
@@ -47,6 +47,7 @@ launch() { # NUMBER [FLAG...]
 }
 start() { launch "$@" && await holds "$1" 'SELECT true'; }
 join() { start "$1" --join "$("$quorate" cluster token create "$dir/n$2")"; } # NUMBER THROUGH
+stop() { kill "${pids[$1]}" || fail "node $1 has died"; wait "${pids[$1]}"; }
 crash() { kill -KILL "${pids[$1]}" && { wait "${pids[$1]}" || true; }; } 2>/dev/null
 three_nodes() {
   start 1
@@ -63,5 +64,17 @@ begin_tpcc() { # NAME NODE...: with the $warehouses and $clients of the script; 
   "$quorate" bench tpcc run --url "$(urls "${@:2}")" -w "$warehouses" --clients "$clients" --duration 1h --ramp 1s --json \
     >"$dir/$1.json" 2>"$dir/$1.err" &
 }
-# A run that has seen errors exits with a failure; its report is judged instead.
-end_tpcc() { kill -INT "$1" && { wait "$1" || true; }; } # PID
+# A run that has seen errors exits with a failure; `judge_tpcc` reads its report instead.
+end_tpcc() { kill -INT "$1" || fail 'TPC-C has ended by itself'; wait "$1" || true; } # PID
+judge_tpcc() { # NAME LOST: it has entered orders, and seen only retryable errors, stopped nodes and so many lost connections
+  python3 - "$dir/$1.json" "$@" <<'END'
+import collections, json, sys
+
+report, name, lost = json.load(open(sys.argv[1])), sys.argv[2], int(sys.argv[3])
+errors = sum((collections.Counter(kind["errors_by_state"]) for kind in report["types"]), collections.Counter())
+print(f"{name} run: {report['new_orders'][0]} new orders, retried {report['retried']}, errors {dict(errors)}")
+assert report["new_orders"][0] > 0 and errors["08006"] <= lost, report["first_error"]
+assert set(errors) <= {"40001", "40P01", "57P01", "08006"}, report["first_error"]
+END
+}
+none_failed() { grep -q 'failed transactions: 0 ' "$1" || fail "$(cat "$1")"; } # FILE, a report of pgbench

@@ -7,7 +7,7 @@
 if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet; fi
 quorate=${QUORATE:-$PWD/target/release/quorate}
 pg=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)
-dir=$(mktemp -d /var/tmp/ratios.XXXXXX)
+dir=$(mktemp -d "${TMPDIR:-/var/tmp}/ratios.XXXXXX")
 chmod 755 "$dir"
 chown postgres "$dir" # its sockets lie here
 pids=()
@@ -79,7 +79,8 @@ median() { sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
 # TPC-C, with the $warehouses, $clients and $seconds of the script that sources this.
 tpcc() { # URL PROTOCOL SEED RAMP -> NOPM
   "$quorate" bench tpcc run --url "$1" --protocol "$2" -w "$warehouses" --clients "$clients" \
-    --duration "${seconds}s" --ramp "$4s" --seed "$3" --json >"$dir/run.json" 2>"$dir/run.err" || cat "$dir/run.err" >&2
+    --duration "${seconds}s" --ramp "$4s" --seed "$3" --json >"$dir/run.json" 2>"$dir/run.err" ||
+    { cat "$dir/run.err" "$dir/run.json" >&2 && return 1; }
   field "$dir/run.json" nopm
 }
 load() { "$quorate" bench tpcc init --url "$1" -w "$warehouses" >/dev/null; }

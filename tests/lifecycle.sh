@@ -52,15 +52,7 @@ end_tpcc "$first"
 end_tpcc "$second"
 "$quorate" cluster nodes "$dir/n2"
 "$quorate" bench tpcc check --url "$(url 2)" -w "$warehouses"
-python3 - "$dir" <<'END'
-import collections, json, sys
-
+judge_tpcc first 0
 # Only the second run has a terminal on the node that is killed.
-for name, lost in ("first", 0), ("second", 1):
-    report = json.load(open(f"{sys.argv[1]}/{name}.json"))
-    errors = sum((collections.Counter(kind["errors_by_state"]) for kind in report["types"]), collections.Counter())
-    print(f"{name} run: {report['new_orders'][0]} new orders, retried {report['retried']}, errors {dict(errors)}")
-    assert report["new_orders"][0] > 0 and errors["08006"] <= lost, report["first_error"]
-    assert set(errors) <= {"40001", "40P01", "57P01", "08006"}, report["first_error"]
-END
+judge_tpcc second 1
 step passed

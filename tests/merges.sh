@@ -22,7 +22,7 @@ sql 1 "INSERT INTO dropped SELECT n, repeat('x', 3000) FROM generate_series(0, 9
 if [ -n "${OLD:-}" ]; then
   quorate=$new
   for n in 1 2 3; do
-    kill "${pids[$n]}" && wait "${pids[$n]}"
+    stop "$n"
     start "$n"
     await is_healthy "$n"
   done

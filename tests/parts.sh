@@ -8,17 +8,20 @@ cd "$work"
 
 cat >list <<'END'
 set -euo pipefail
-results=results version=${VERSION:-one} budget=3000 least_share=7 longest=${LONGEST:-600}
+version() { cat version; }
+results=results scratch=$PWD/scratch budget=3000 least_share=7 longest=${LONGEST:-600}
 . "$RUNNER"
-stage 1
+stage setup 1
 part base '' 'echo base >>ran'
+stage fixed 1
 part brittle '' 'echo brittle >>ran; test -e mended; echo mended'
-stage 2
-part after 'base brittle' 'echo after >>ran'
+part sound '' 'echo sound >>ran'
+stage fixed 2
+part after 'base brittle sound' 'echo after >>ran; echo ${EDIT:-$(cat version)} >new; mv new version'
 part leaks '' 'exec 3>leak; flock 3; setsid sleep 600 & echo leaks >>ran'
 part hangs '' 'exec 3>hang; flock 3; echo begun; sleep ${HANG:-0}'
-shared_stage 2
-for seeds in seeds-{1,2,3}; do part "$seeds" base 'echo "share $SHARE"'; done
+stage open 2
+for seeds in seeds-{1,2,3}; do part "$seeds" base 'echo "share $SHARE${BUG:-}"; [ -z "${BUG:-}" ]'; done
 run_parts "$@"
 END
 
@@ -30,22 +33,34 @@ run() { # STATUS PARTS ARGUMENT...: the run ends with this status, and these of 
 }
 shows() { grep -Eq "$1" out || { cat out && echo "line ${BASH_LINENO[0]}: no $1" && exit 1; }; }
 
-run 1 'base brittle leaks'
+echo one >version
+run 1 'base brittle leaks sound'
 shows '^brittle +FAILED'
 shows '^after +NOT RUN .* it needs the part brittle'
-shows '^seeds-3 +passed .* share 1[2-5][0-9]{2}$'
-shows '^one: 6 of 8 parts have passed'
+shows '^seeds-3 +passed .* share 1[2-4][0-9]{2}$'
+shows '^one: 7 of 9 parts have passed'
 flock --nonblock leak true
+[ "$(ls scratch)" = brittle ]
 
 touch mended
 run 0 'after base brittle' --resume
-shows '^one: 8 of 8 parts have passed'
+shows '^brittle +retried'
+shows '^one: 9 of 9 parts have passed'
 run 0 '' --resume
-VERSION=two run 0 'after base brittle leaks' --resume
+
+# Other seeds do not hide a failure; a new version does away with all results.
+BUG=', a bug' run 1 base seeds-1
+run 1 base --resume
+shows '^seeds-1 +FAILED .* a bug$'
+echo two >version
+run 0 'after base brittle leaks sound' --resume
+shows '^brittle +passed'
 
 run 0 base 'seeds-[12]'
 shows '^seeds-2 +passed .* share 7$'
-shows '^one: 3 of 8 parts have passed'
+shows '^two: 3 of 9 parts have passed'
+EDIT=three run 1 'after base brittle sound' after
+shows '^after +STALE'
 HANG=600 LONGEST=1 run 1 '' hangs
 shows '^hangs +TIMED OUT'
 run 2 '' unknown

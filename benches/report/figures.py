@@ -76,6 +76,8 @@ def queries(logs: Logs) -> list[Comparison]:
     rows = []
     for suite, name in ("web", "a web shop"), ("tpch", "TPC-H"):
         (section,) = logs.find("queries", rf"^{suite}, ms.*\n((?:.*\n)+?){suite}, \d+ queries")
+        if failed := re.search(r".*PostgreSQL: .*", section):
+            raise SystemExit(f"a query has no answer to compare with: {failed[0]}")
         cpu = {query: (float(peers) / 1e3, float(ours) / 1e3) for query, _, ours, peers, *_ in map(str.split, section.splitlines())}
         peers, ours = (geometric_mean(column) for column in zip(*cpu.values(), strict=True))
         rows.append(times(f"{len(cpu)} queries of {name}, geometric mean", peers, ours))
@@ -151,6 +153,7 @@ def cluster(logs: Logs) -> list[tuple[str, str]]:
         return work, shown.format(*logs.find(part, pattern))
 
     (orders,) = logs.numbers("tpcc-readme", "NOPM #")
+    backup = logs.numbers("backup", r"^full backup # s(?:.*\n)+restore # s")
     return [
         ("`quorate bench tpcc`: three nodes in one process, one warehouse", f"{digits(orders)} new orders a minute"),
         row("clients pause when their range's leader is killed", "cluster", "clients pause for # s in the median, and for # s", "{} s in the median, {} s at most"),
@@ -161,7 +164,7 @@ def cluster(logs: Logs) -> list[tuple[str, str]]:
         row("TPC-C on one node beside a PostgreSQL subscriber", "replication", "beside a subscriber: #", "{} times the new orders"),
         row("a subscription's first copy of 2 million rows", "replication", "^first copy .* ratio #", "{} times as long as `COPY`"),
         row("its lag behind pgbench at full speed", "replication", "lag: median # s, at most # s", "{} s in the median, {} s at most"),
-        row("full backup of a million rows with an index; their restore", "backup", r"^full backup (\d+\.\d)\d* s(?:.*\n)+restore (\d+\.\d)", "{} s; {} s"),
+        ("full backup of a million rows with an index; their restore", "; ".join(map(duration, backup))),
     ]
 
 

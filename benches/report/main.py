@@ -44,7 +44,7 @@ class Run(Logs):
         self.versions: set[str] = set()
 
     def text(self, part: str) -> str:
-        outcome, _, version = (self.folder / f"{part}.result").read_text().rstrip().split("\t")
+        outcome, version, *_ = (self.folder / f"{part}.result").read_text().split("\t")
         self.versions.add(version)
         if outcome != "passed" or len(self.versions) > 1:
             raise SystemExit(f"the part {part} has not passed on the commit of the others")

@@ -54,13 +54,15 @@ class Search:
         turns = [[self.turn(server) for server in servers] for _ in range(1 + TURNS)]
         return [Point(own[0].recall, medians([point.took for point in own])) for own in zip(*turns[1:], strict=True)]
 
-    def curves(self, title: str, servers: list[Server]) -> list[Took]:
-        """Prints recall against time, and returns each server's time at RECALL."""
+    def curves(self, title: str, servers: list[Server], least_recall: float = RECALL) -> list[Took]:
+        """Prints recall against time, and returns each server's time at RECALL. Quorate is the last, and must reach `least_recall` by default."""
         head(f"{title}: effort", *(f"{server.name}, recall | ms: elapsed; CPU" for server in servers))
         lines = []
         for effort in EFFORTS:
             lines.append(self.measure(servers, "enable_indexscan = on", "enable_seqscan = off", f"hnsw.ef_search = {effort}"))
             line(f"{effort}, the default" if effort == DEFAULT_EFFORT else effort, *lines[-1])
+            if effort == DEFAULT_EFFORT and lines[-1][-1].recall < least_recall:
+                raise SystemExit(f"Quorate's recall is below {least_recall}")
             if effort >= DEFAULT_EFFORT and all(point.recall >= 0.99 for point in lines[-1]):
                 break
         return [at_recall(list(points)) for points in zip(*lines, strict=True)]
@@ -188,4 +190,4 @@ def large(bench: Bench) -> None:
     server.settle()
     took = time_with_index(server, lambda: server.run(CREATE_INDEX))
     search = Search(mixed(bench.queries)[:FILTERED_QUERIES], rows, np.arange(len(rows)))
-    search.curves(f"{len(rows)} rows, indexed in {took.shown(1, 1)} s", [server])
+    search.curves(f"{len(rows)} rows, indexed in {took.shown(1, 1)} s", [server], least_recall=0.9)

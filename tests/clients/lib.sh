@@ -17,7 +17,7 @@ quorate=${QUORATE:-$top/target/release/quorate}
 pg=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
 postgres_port=${PORT:-7700}
 quorate_port=$((postgres_port + 1))
-work=$(mktemp -d /var/tmp/client.XXXXXX)
+work=$(mktemp -d "${TMPDIR:-/var/tmp}/client.XXXXXX")
 chmod 755 "$work"
 cache=${CLIENT_CACHE:-$work/cache}/${here##*/}
 mkdir -p "$cache"
@@ -115,7 +115,7 @@ on_cluster() { # COMMAND..., inside a scenario
 node_client() { # PACKAGE...: installs into $cache, beside a copy of app.mjs, and goes there
   cp "$here/app.mjs" "$cache"
   cd "$cache"
-  [ -d node_modules ] || npm install --prefix . --silent --ignore-scripts --no-audit --no-fund "$@"
+  npm install --prefix . --prefer-offline --silent --ignore-scripts --no-audit --no-fund "$@"
 }
 
 debian_client() { # PACKAGE...
@@ -129,11 +129,12 @@ python_client() { # REQUIREMENT...
   PATH=$cache/venv/bin:$PATH
 }
 
-python_source() { # PACKAGE VERSION: unpacks its source package as $cache/source
-  [ ! -d "$cache/source" ] || return 0
+python_source() { # PACKAGE VERSION: unpacks its source package as $source
+  source=$cache/source-$2
+  [ ! -d "$source" ] || return 0
   "$cache/venv/bin/pip" download --quiet --disable-pip-version-check --no-deps --no-binary "$1" -d "$work/source" "$1==$2"
   tar xf "$work"/source/*.tar.gz -C "$work/source"
-  mv "$work"/source/*/ "$cache/source"
+  mv "$work"/source/*/ "$source"
 }
 
 on() { # postgres|quorate DATABASE COMMAND...
@@ -156,9 +157,13 @@ runs=0
 
 compare_suite() { # COMMAND...: runs a client's own tests on each server, and writes a JUnit report to $REPORT; see suite.py
   start_servers
-  local server
-  for server in postgres quorate; do
+  local server servers=(postgres quorate) kept
+  # PostgreSQL's report is kept for as long as it, the client and the command stay the same.
+  kept=$cache/postgres-$({ "$pg/postgres" --version && pip freeze && cat "$0" "$here/../lib.sh" && echo "$*"; } | cksum | cut -d ' ' -f 1).xml
+  if [ -f "$kept" ]; then cp "$kept" "$work/postgres.xml" && servers=(quorate); fi
+  for server in "${servers[@]}"; do
     (REPORT=$work/$server.xml on "$server" postgres "$@") >"$work/$server.out" 2>&1 || true
   done
   python3 "$here/../suite.py" "$work/postgres.xml" "$work/quorate.xml" "$here/known.txt"
+  cp "$work/postgres.xml" "$kept"
 }

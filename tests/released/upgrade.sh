@@ -21,7 +21,7 @@ upgrade() { # PROGRAM
   writers=$! quorate=$1
   for n in 1 2 3; do
     [ "$(version "$n")" = "$before" ] || fail "the version has risen before node $n was upgraded"
-    kill "${pids[n]}" && wait "${pids[n]}"
+    stop "$n"
     start "$n"
     await is_healthy "$n"
     await holds "$n" "SELECT count(*) > $(orders "$n") + 200 FROM orders"
@@ -29,6 +29,7 @@ upgrade() { # PROGRAM
   done
   for n in 1 2 3; do await holds "$n" "SELECT current_setting('cluster_version')::int > $before"; done
   end_tpcc "$writers"
+  judge_tpcc run 0
   check
 }
 

@@ -78,7 +78,7 @@ fn a_script_that_ci_does_not_run_is_refused() {
         std::fs::create_dir_all(file.parent().unwrap()).unwrap();
         std::fs::write(file, format!("#!/bin/sh\n{text}\n")).unwrap();
     };
-    script(".ci/run", "shellcheck tests/linted.sh\n  # tests/mentioned.sh\ntests/outer.sh");
+    script(".ci/run", "shellcheck \\\n  tests/linted.sh\ntests/outer.sh # tests/mentioned.sh");
     script(".ci/release", "for client in tests/clients/*/run.sh; do part $client; done");
     script("tests/outer.sh", "python3 benches/inner.py");
     script("tests/lost.sh", "tests/lost.sh; tests/with-lost.sh");

@@ -13,8 +13,8 @@ applications=(
 )
 if [ $# -gt 0 ]; then applications=("$@"); fi
 
-suite() {
-  cd "$cache/source/tests"
-  PYTHONPATH=$here python runtests.py --settings suite_settings --noinput --parallel 1 "${applications[@]}"
+suite() { # APPLICATION...
+  cd "$source/tests"
+  PYTHONPATH=$here python runtests.py --settings suite_settings --noinput --parallel 1 "$@"
 }
-compare_suite suite
+compare_suite suite "${applications[@]}"

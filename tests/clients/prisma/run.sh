@@ -7,7 +7,7 @@
 export CHECKPOINT_DISABLE=1 PRISMA_HIDE_UPDATE_MESSAGE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/false
 cp "$here"/{app.mjs,schema.prisma} "$cache"
 cd "$cache"
-[ -d node_modules ] || npm install --prefix . --silent --ignore-scripts --no-audit --no-fund prisma@7 @prisma/client@7 @prisma/adapter-pg@7
+npm install --prefix . --prefer-offline --silent --ignore-scripts --no-audit --no-fund prisma@7 @prisma/client@7 @prisma/adapter-pg@7
 node_modules/.bin/prisma generate >/dev/null
 
 scenario() { psql -Xq -v ON_ERROR_STOP=1 -f "$here/schema.sql" && node app.mjs; }

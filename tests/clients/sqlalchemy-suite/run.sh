@@ -9,13 +9,13 @@ python_source sqlalchemy 2.0.59
 tests=(test/dialect/test_suite.py test/dialect/postgresql)
 if [ $# -gt 0 ]; then tests=("$@"); fi
 
-suite() {
+suite() { # DRIVER TEST...
   # The database that its README.unittests.rst asks for.
   psql -Xq -c 'CREATE DATABASE test' -c "ALTER DATABASE test SET default_text_search_config = 'pg_catalog.english'"
   psql -Xq test -c 'CREATE SCHEMA test_schema' -c 'CREATE SCHEMA test_schema_2' -c 'CREATE EXTENSION btree_gist'
-  cd "$cache/source"
+  cd "$source"
   # The tests of several hosts would dial other addresses.
   pytest -q -p no:cacheprovider --tb=short --maxfail=0 --junitxml "$REPORT" -k 'not MultiHost and not multiple_host' \
-    --dburi "postgresql+${DRIVER:-psycopg}://$PGUSER@$PGHOST:$PGPORT/test" "${tests[@]}"
+    --dburi "postgresql+$1://$PGUSER@$PGHOST:$PGPORT/test" "${@:2}"
 }
-compare_suite suite
+compare_suite suite "${DRIVER:-psycopg}" "${tests[@]}"

@@ -1,7 +1,7 @@
 //! Every script is run by one of the two scripts of CI, directly or through another script.
 //!
-//! A script is a file that begins with `#!`. A line that is no comment runs it if it has its path, in which `*` may
-//! stand for a folder. Linting a script is not running it.
+//! A script is a file that begins with `#!`. It is run if its path stands outside of a comment; `*` may stand for a
+//! folder. Linting a script is not running it.
 
 use super::{Finding, files};
 use std::fs::{self, File};
@@ -39,9 +39,14 @@ pub(super) fn check_scripts(root: &Path, found: &mut Vec<Finding>) -> std::io::R
 }
 
 fn runs(text: &str, script: &str) -> bool {
-    let is_command = |line: &&str| !line.starts_with('#') && !LINTERS.iter().any(|linter| line.contains(linter));
+    let text = text.replace("\\\n", " ");
+    let is_command = |line: &&str| !LINTERS.iter().any(|linter| line.contains(linter));
     let is_in_path = |c: char| c.is_alphanumeric() || "./*-_".contains(c);
-    let mut words = text.lines().map(str::trim).filter(is_command).flat_map(|line| line.split(|c| !is_in_path(c)));
+    let mut words = text
+        .lines()
+        .filter_map(|line| line.split("# ").next())
+        .filter(is_command)
+        .flat_map(|line| line.split(|c| !is_in_path(c)));
     words.any(|word| match word.split_once("/*/") {
         Some((folder, name)) => {
             Path::new(script).parent().and_then(Path::parent) == Some(Path::new(folder))
