@@ -21,7 +21,7 @@ work=$(mktemp -d "${TMPDIR:-/var/tmp}/client.XXXXXX")
 chmod 755 "$work"
 cache=${CLIENT_CACHE:-$work/cache}/${here##*/}
 mkdir -p "$cache"
-export PGHOST=127.0.0.1 PGSSLMODE=disable PGTZ=UTC PYTHONDONTWRITEBYTECODE=1 DO_NOT_TRACK=1
+export PGHOST=127.0.0.1 PGSSLMODE=disable PGTZ=UTC PYTHONPYCACHEPREFIX=$cache/bytecode DO_NOT_TRACK=1
 
 others=()
 
