@@ -60,13 +60,13 @@ for archive in "$CARGO_TARGET_DIR"/package/*.crate; do
 done
 mv archives/quorate-cli users
 cd users
-new_example from-package ../archives/quorate/README.md quorate --path "$outside/archives/quorate"
 for program in "${programs[@]}"; do
   name=$(sed -n 's/^name = "\(.*\)"/\1/p' "$program/Cargo.toml")
   cp -r --no-preserve=mode "$program" "$name"
   sed -i '/^quorate = /s/path = "[^"]*"/version = "*"/; /^\[workspace\]/d' "$name/Cargo.toml"
 done
 printf '[workspace]\nresolver = "3"\nmembers = ["*"]\n[patch.crates-io]\n%s' "$patches" >Cargo.toml
+new_example from-package ../archives/quorate/README.md quorate --path "$outside/archives/quorate"
 cargo build --quiet
 run_command "$CARGO_TARGET_DIR/debug/quorate"
 run_example from-package
