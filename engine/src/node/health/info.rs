@@ -205,12 +205,10 @@ impl ClusterInfo for Inner {
     async fn drain(&self, node: u64) -> Result<()> {
         self.needs(Feature::Planner, "draining a node")?;
         let (id, census) = (NodeId(node), self.census().await?);
-        let silent = || {
-            Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("node {node} is down, or no member"))
-                .with_hint("SHOW NODES lists the members.")
-        };
         if !census.answering.contains(&id) {
-            return Err(silent());
+            let message = format!("node {node} is down, or no member");
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                .with_hint("SHOW NODES lists the members."));
         }
         if let Some(range) = census.needing(id) {
             let message = format!("node {node} cannot be drained: {range} has no majority without it");
@@ -222,8 +220,16 @@ impl ClusterInfo for Inner {
             self.draining.cancel();
             return Ok(());
         }
-        let answer = self.call(id, DRAIN, Vec::new(), PASSING_ON).await;
-        answer.filter(|answer| !answer.is_empty()).map(drop).ok_or_else(silent)
+        if self.call(id, DRAIN, Vec::new(), PASSING_ON).await.is_some_and(|answer| !answer.is_empty()) {
+            return Ok(());
+        }
+        // An idle node can stop before its answer has left.
+        let census = self.census().await?;
+        if census.answering.contains(&id) && !census.draining.contains(&id) {
+            let message = format!("node {node} did not get the request to drain");
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Try again."));
+        }
+        Ok(())
     }
 
     async fn cluster_settings(&self) -> Result<Vec<SettingStatus>> {
