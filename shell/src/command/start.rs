@@ -305,7 +305,8 @@ fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
         };
         let any = SocketAddr::new(address.ip(), 0);
         Failure::new(Exit::Failed, format!("cannot listen for {what} on {address}: {why}")).with_hint(format!(
-            "Choose another with {flag} ({flag} {any} takes a free port), or stop the program that uses it."
+            "Choose another with {flag} ({flag} {any} takes a free port), or stop the program that uses it, \
+             which may be a node or a demo that still runs."
         ))
     };
     std::net::TcpListener::bind(args.sql_addr)

@@ -207,8 +207,9 @@ fn unrestrict(shell: &mut Shell, text: &str) -> Result<(), SqlError> {
 }
 
 fn unknown(name: &str) -> SqlError {
-    if let Some(known) = COMMANDS.iter().find(|known| known.name == name) {
-        return SqlError::usage(format!("{} needs: {} {}", name, name, known.args));
+    let forms: Vec<&str> = COMMANDS.iter().filter(|known| known.name == name).map(|known| known.args).collect();
+    if !forms.is_empty() {
+        return SqlError::usage(format!("{name} needs: {name} {}", forms.join("|")));
     }
     let names = COMMANDS.iter().map(|known| known.name).chain(DOTS.iter().map(|(dot, _)| *dot));
     let error = SqlError::usage(format!("there is no command {name}"));
@@ -275,5 +276,6 @@ mod tests {
     fn slips_are_noticed() {
         assert_eq!(unknown("\\timign").hint.as_deref(), Some("Did you mean \\timing?  \\? lists all."));
         assert_eq!(unknown("\\err").message, "\\err needs: \\err CODE");
+        assert!(unknown("\\demo").message.ends_with("start N|pause pre-commit|resume"));
     }
 }
