@@ -32,7 +32,7 @@ def duration(seconds: float) -> str:
     return f"{digits(seconds * scale)} {unit}"
 
 
-def times(work: str, peers: float, ours: float, is_charted: bool = True) -> Comparison:
+def times(work: str, peers: float, ours: float, *, is_charted: bool = True) -> Comparison:
     return Comparison(work, duration(peers), duration(ours), peers / ours, is_charted=is_charted)
 
 

@@ -3,18 +3,18 @@
 
     benches/report/main.py target/proof docs
 
-The first folder has the logs. The second gets performance.svg, and docs/performance.md with new tables: each replaces the lines
-between a comment with its name and the next empty line. All parts must have passed on one commit.
+The first folder has the logs. The second gets performance.svg, and performance.md, which is page.md with its tables filled in.
+All parts must have passed on one commit.
 """
 
-import re
 import sys
 from pathlib import Path
+from string import Template
 
 import chart
 from figures import COMPARISONS, SINGLES, Comparison, Logs
 
-PAGE = Path(__file__).parents[2] / "docs/performance.md"
+PAGE = Path(__file__).with_name("page.md")
 
 
 def table(*rows: tuple[str, ...]) -> str:
@@ -25,15 +25,6 @@ def table(*rows: tuple[str, ...]) -> str:
 def cells(row: Comparison) -> tuple[str, ...]:
     spread = " ({:.2f} to {:.2f})".format(*row.spread) if row.spread else ""
     return row.work, row.peers, row.ours, f"{row.speed:.2f}{spread}"
-
-
-def with_blocks(page: str, blocks: dict[str, str]) -> str:
-    for name, block in blocks.items():
-        found = re.search(rf"^<!-- {name} -->\n((?:.+\n)*)", page, re.MULTILINE)
-        if not found:
-            raise SystemExit(f"the page has no place for {name}")
-        page = f"{page[: found.start(1)]}{block}\n{page[found.end(1) :]}"
-    return page
 
 
 class Run(Logs):
@@ -60,7 +51,7 @@ def main(results: Path, target: Path) -> None:
         blocks[name] = table(("", "Quorate"), *read_singles(run))
     (machine,) = run.find("machine", "^machine: (.+)")
     blocks["run"] = f"The run was of commit `{run.versions.pop()}`, on {machine}."
-    (target / "performance.md").write_text(with_blocks(PAGE.read_text(), blocks))
+    (target / "performance.md").write_text(Template(PAGE.read_text()).substitute(blocks))
     (target / "performance.svg").write_text(chart.draw(groups))
     print(f"the page and its chart are in {target}")
 
