@@ -55,4 +55,12 @@ end_tpcc "$second"
 judge_tpcc first 0
 # Only the second run has a terminal on the node that is killed.
 judge_tpcc second 1
+
+# An idle node can stop before its answer has left.
+for _ in $(seq 10); do
+  "$quorate" cluster drain 5 "$dir/n2" >/dev/null
+  wait "${pids[5]}"
+  start 5
+  await is_healthy 2
+done
 step passed
