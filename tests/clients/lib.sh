@@ -158,8 +158,8 @@ runs=0
 compare_suite() { # COMMAND...: runs a client's own tests on each server, and writes a JUnit report to $REPORT; see suite.py
   start_servers
   local server servers=(postgres quorate) kept
-  # PostgreSQL's report is kept for as long as it, the client and the command stay the same.
-  kept=$cache/postgres-$({ "$pg/postgres" --version && pip freeze && cat "$0" "$here/../lib.sh" && echo "$*"; } | cksum | cut -d ' ' -f 1).xml
+  # PostgreSQL's report is kept for as long as it, the client, its settings and the command stay the same.
+  kept=$cache/postgres-$({ "$pg/postgres" --version && pip freeze && cat "$here"/*.* "$here/../lib.sh" && echo "$*"; } | cksum | cut -d ' ' -f 1).xml
   if [ -f "$kept" ]; then cp "$kept" "$work/postgres.xml" && servers=(quorate); fi
   for server in "${servers[@]}"; do
     (REPORT=$work/$server.xml on "$server" postgres "$@") >"$work/$server.out" 2>&1 || true
