@@ -65,9 +65,19 @@ async fn cut(cluster: &mut Cluster, rng: &mut StdRng) {
         }
     }
     tokio::time::sleep(Duration::from_millis(rng.random_range(1_000..5_000))).await;
-    let dropped: u64 = iptables(&["-n", "-v", "-x", "-L", "INPUT"]).lines().filter_map(dropped_by).sum();
-    assert!(dropped > 0, "the rules met nothing");
+    some_are_dropped().await;
     iptables(&["-F", "INPUT"]);
+}
+
+/// Waits until a rule has matched. The link between two followers may carry only a keep-alive each second.
+async fn some_are_dropped() {
+    for _ in 0..100 {
+        if iptables(&["-n", "-v", "-x", "-L", "INPUT"]).lines().filter_map(dropped_by).any(|count| count > 0) {
+            return;
+        }
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+    panic!("the rules met nothing within 20 s");
 }
 
 /// Between two servers only datagrams travel.
