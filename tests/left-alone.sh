@@ -13,8 +13,8 @@ cd "$(dirname "$0")/.."
 length=${1:-3600} rows=${ROWS:-100000} settle=${SETTLE:-300}
 figures=(ranges disk_kib memory_kib open_files log_kib)
 # Ranges must come back exactly. The engine does not merge for less than 32 MiB, and the allocator keeps pages. The log is purged from
-# 256 MiB on, in files of 32 MiB.
-slack=(0 $((32 << 10)) $((64 << 10)) 8 $((384 << 10)))
+# 256 MiB on, and then keeps 12 files and 2 of moved entries. A file ends with the batch that takes it beyond 32 MiB.
+slack=(0 $((32 << 10)) $((64 << 10)) 8 $((480 << 10)))
 
 quietly() { sql "$@" >/dev/null 2>>"$dir/errors"; }
 

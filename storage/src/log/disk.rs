@@ -90,6 +90,10 @@ pub struct DiskLog {
     cache: BlockCache,
     /// Held for one purge.
     rewritten: Mutex<Option<Rewritten>>,
+    /// The files for the first purge to delete. Opening deletes nothing, since the store may yet refuse the directory.
+    orphans: Mutex<Vec<PathBuf>>,
+    /// The most files that the append queue has without a purge.
+    most_files: u64,
 }
 
 impl DiskLog {
@@ -104,6 +108,8 @@ impl DiskLog {
             .map_err(|error| map_open_error(error, path))?;
         let recent = Recent { tail: Tail::new(settings.tail_bytes), hidden: BTreeMap::new() };
         Ok(DiskLog {
+            orphans: Mutex::new(orphans(&engine, path)?),
+            most_files: settings.purge_bytes / settings.segment_bytes,
             engine,
             path: path.to_path_buf(),
             failure: Mutex::new(None),
@@ -170,6 +176,17 @@ impl DiskLog {
         recent.hidden.clear();
         batch.groups.into_iter().for_each(|group| recent.tail.append(group));
         Ok(())
+    }
+
+    /// A file that cannot be deleted only takes space, and the next start tries again.
+    fn delete_orphans(&self) {
+        let orphans = std::mem::take(&mut *self.orphans.lock());
+        for path in orphans {
+            match std::fs::remove_file(&path) {
+                Ok(()) => tracing::info!(file = %path.display(), "deleted a log file that a crash left behind"),
+                Err(error) => tracing::warn!(file = %path.display(), %error, "cannot delete an unused log file"),
+            }
+        }
     }
 
     /// Runs `write` unless an earlier one failed; remembers its failure.
@@ -257,6 +274,8 @@ impl LogStore for DiskLog {
     }
 
     fn purge(&self) -> Result<Vec<RangeId>, Error> {
+        // First, since the rest may need the space.
+        self.delete_orphans();
         self.unless_poisoned(|| {
             let nothing_waits = self.recent.lock().hidden.is_empty();
             if nothing_waits { Ok(()) } else { self.write(LogBatch::default()) }
@@ -270,6 +289,11 @@ impl LogStore for DiskLog {
         });
         let pinned = self.unless_poisoned(|| pinned)?;
         Ok(pinned.into_iter().map(RangeId).collect())
+    }
+
+    fn needs_purge(&self) -> bool {
+        let (first, last) = self.engine.file_span(LogQueue::Append);
+        last - first + 1 > self.most_files || !self.orphans.lock().is_empty()
     }
 }
 
@@ -333,6 +357,14 @@ fn prepare(path: &Path) -> Result<(), Error> {
             sync_dir(path)
         }
     }
+}
+
+/// The purged files that a crash has left behind. raft-engine keeps the oldest of them for reuse, deletes those that follow,
+/// and renames the kept ones only when it is closed. At opening it skips all files before such a gap, and never deletes them.
+fn orphans(engine: &Engine<Zeroed>, path: &Path) -> Result<Vec<PathBuf>, Error> {
+    let (first, _) = engine.file_span(LogQueue::Append);
+    let files = torn::files(path, torn::APPEND)?.into_iter();
+    Ok(files.filter_map(|(number, file)| (number < first).then_some(file)).collect())
 }
 
 fn map_open_error(error: raft_engine::Error, path: &Path) -> Error {

@@ -98,4 +98,9 @@ pub trait LogStore: Send + Sync + std::fmt::Debug + 'static {
     /// Reclaims files whose entries are all truncated. Called now and then, outside the append path. Returns groups
     /// whose oldest entries pin old files and should be checkpointed and truncated.
     fn purge(&self) -> Result<Vec<RangeId>, Error>;
+
+    /// Whether the files take more space than [`LogStore::purge`] would leave them.
+    fn needs_purge(&self) -> bool {
+        false
+    }
 }

@@ -26,7 +26,7 @@ const MAGIC: &[u8] = b"RAFT-LOG-FILE-HEADER-9986AB3E47F320B394C8E84916EB0ED5";
 const BATCH_HEADER: usize = 16;
 const CHECKSUM: usize = 4;
 const NUMBER_DIGITS: usize = 16;
-const APPEND: &str = "raftlog";
+pub const APPEND: &str = "raftlog";
 const REWRITE: &str = "rewrite";
 /// Where [`Rewritten`] is kept, beside the files.
 const REWRITTEN: &str = "rewritten";
@@ -138,8 +138,13 @@ fn file_of(dir: &Path, number: u64, extension: &str) -> PathBuf {
 }
 
 fn newest(dir: &Path, extension: &str) -> Result<Option<(u64, PathBuf)>, Error> {
+    Ok(files(dir, extension)?.into_iter().max())
+}
+
+/// The files of one queue with their numbers, in no order.
+pub fn files(dir: &Path, extension: &str) -> Result<Vec<(u64, PathBuf)>, Error> {
     let what = || format!("reading {}", dir.display());
-    let mut newest = None;
+    let mut files = Vec::new();
     for file in std::fs::read_dir(dir).map_err(|error| Error::io(what(), error))? {
         let file = file.map_err(|error| Error::io(what(), error))?;
         let path = file.path();
@@ -148,11 +153,9 @@ fn newest(dir: &Path, extension: &str) -> Result<Option<(u64, PathBuf)>, Error> 
         }
         let name = file.file_name();
         let number = name.to_str().and_then(|name| name.get(..NUMBER_DIGITS)).and_then(|digits| digits.parse().ok());
-        if let Some(number) = number {
-            newest = newest.max(Some((number, path)));
-        }
+        files.extend(number.map(|number| (number, path)));
     }
-    Ok(newest)
+    Ok(files)
 }
 
 /// The offset of the first broken batch (0 for the header), if an intact batch follows later.

@@ -9,7 +9,8 @@
 //!
 //! Checkpoints are triggered by the bytes logged. A quiet store makes a few more after large writes, whose log files
 //! would otherwise stay, and while the engine has garbage: the end of a large commit frees much with a few small
-//! entries.
+//! entries. The bytes are counted from each start, so a store that opens a long log makes a checkpoint at once: otherwise a
+//! node that crashes often would never make one.
 //!
 //! Invariant: the log is never truncated beyond what the engine holds durably.
 
@@ -46,8 +47,9 @@ pub(super) struct Schedule {
 
 impl Schedule {
     /// For a store that is opened with so many bytes of state.
-    pub(super) fn new(state: u64) -> Schedule {
-        Schedule { tidying_left: if state >= WORTH_TIDYING { TIDYING } else { 0 }, ..Schedule::default() }
+    pub(super) fn new(state: u64, has_long_log: bool) -> Schedule {
+        let tidying_left = if state >= WORTH_TIDYING || has_long_log { TIDYING } else { 0 };
+        Schedule { tidying_left, is_wanted: has_long_log, ..Schedule::default() }
     }
 
     pub(super) fn tick(&mut self, ticks: u64, has_garbage: impl FnOnce() -> bool) {
@@ -150,11 +152,19 @@ mod tests {
 
     #[test]
     fn a_quiet_store_is_tidied_after_large_writes_and_for_garbage() {
-        assert_eq!(checkpoints(Schedule::new(0), [100, 0, 200 << 10, 100, 0, 0]), [0, 0, 1, TIDYING, 0, TIDYING]);
+        assert_eq!(
+            checkpoints(Schedule::new(0, false), [100, 0, 200 << 10, 100, 0, 0]),
+            [0, 0, 1, TIDYING, 0, TIDYING]
+        );
     }
 
     #[test]
     fn a_large_store_is_tidied_once_after_its_start() {
-        assert_eq!(checkpoints(Schedule::new(80 << 20), [100, 0, 0]), [TIDYING, 0, 0]);
+        assert_eq!(checkpoints(Schedule::new(80 << 20, false), [100, 0, 0]), [TIDYING, 0, 0]);
+    }
+
+    #[test]
+    fn a_long_log_gets_a_checkpoint_at_the_start_and_is_tidied_when_the_store_is_quiet() {
+        assert_eq!(checkpoints(Schedule::new(0, true), [1 << 10, 0, 0]), [1, TIDYING, 0]);
     }
 }

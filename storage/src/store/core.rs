@@ -87,7 +87,7 @@ impl Store {
         views: Arc<Views>,
         results: Arc<Results>,
     ) -> Store {
-        let checkpoints = Schedule::new(engine.size());
+        let checkpoints = Schedule::new(engine.size(), log.needs_purge());
         Store {
             outbox: Outbox::new(settings.version.clone()),
             node,

@@ -1,7 +1,7 @@
 //! Entries that a purge moves stay readable, and an interrupted purge is not mistaken for damage.
 
 use super::{R1, R2, all, append, disk, entries, settings, write};
-use crate::log::{DiskLog, GroupAppend, LogSettings, LogStore};
+use crate::log::{DiskLog, GroupAppend, LogSettings, LogStore, torn};
 use crate::{Error, RangeId};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -115,6 +115,37 @@ fn a_purge_that_died_is_no_damage_and_a_broken_finished_one_is() {
     assert_eq!(fs::read(&rewritten).unwrap(), bytes, "a damaged log was written to");
     fs::remove_file(&rewritten).unwrap();
     assert!(matches!(DiskLog::open(&whole, &settings), Err(Error::Damaged(_))));
+}
+
+#[test]
+fn files_that_a_crash_left_unused_are_deleted_by_the_next_purge() {
+    let dir = tempfile::tempdir().unwrap();
+    let (running, crashed) = (dir.path().join("running"), dir.path().join("crashed"));
+    let log = disk(&running);
+    write(&log, vec![append(R2, 1, 1, 3)]);
+    fill(&log, 1, 60, 20_000);
+    assert!(log.needs_purge());
+    log.purge().unwrap();
+    assert!(!log.needs_purge());
+    // Each of these fills a file, so that the oldest file in use is not the newest.
+    for index in 61..=62 {
+        let mut group = append(R1, 1, index, 1);
+        group.entries[0].data = vec![index as u8; 70_000].into();
+        write(&log, vec![group]);
+    }
+    let live = all(&log, R1);
+    copy(&running, &crashed);
+
+    let files = || torn::files(&crashed, torn::APPEND).unwrap().len();
+    let before = files();
+    let log = disk(&crashed);
+    assert_eq!((files(), log.needs_purge()), (before, true));
+    log.purge().unwrap();
+    assert!(files() <= 3 && !log.needs_purge(), "{} of {before} files are left", files());
+    drop(log);
+    let log = disk(&crashed);
+    assert_eq!((log.bounds(R1).unwrap(), all(&log, R2)), (Some((60, 62)), "1/1 1/2 1/3".into()));
+    assert!(all(&log, R1) == live);
 }
 
 fn copy(from: &Path, to: &Path) {

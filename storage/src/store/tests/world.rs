@@ -6,6 +6,7 @@ use crate::log::MemoryLog;
 use crate::range::image::{Image, ImageReader, ImageWriter};
 use crate::range::{Admin, MemberChange, ReplicaChange};
 use crate::scratch::Spool;
+use crate::store::checkpoint::Schedule;
 use crate::store::event::*;
 use crate::store::{Applier, Opened, RaftMessage, Role, Siblings, Store, StoreHandle, StoreSettings};
 use crate::{
@@ -389,7 +390,12 @@ impl World {
                 kept => self.queue.extend(kept),
             }
         }
-        self.nodes.insert(id, Node::open(id, engine, log, self.settings.clone()));
+        let mut node = Node::open(id, engine, log, self.settings.clone());
+        // A log in memory is never long, so odd seeds stand for those that are.
+        if self.settings.seed % 2 == 1 {
+            node.store.checkpoints = Schedule::new(0, true);
+        }
+        self.nodes.insert(id, node);
         self.give(id, vec![]);
     }
 
