@@ -226,6 +226,27 @@ l2_distance | l2_distance | l2_distance | l2_norm
 1 | 0 | -1 | 0.10000000149011612
 SELECT 1
 
+CREATE FUNCTION l2_distance(anyelement, anyelement) RETURNS float8 LANGUAGE sql AS 'SELECT -2';
+CREATE FUNCTION hamming_distance(anyelement, anyelement) RETURNS float8 LANGUAGE sql AS 'SELECT -2';
+CREATE SCHEMA later; CREATE FUNCTION later.l2_distance(vector, vector) RETURNS float8 RETURN -3; SET LOCAL search_path = public, later;
+SELECT l2_distance(v, v), l2_distance(1, 1), hamming_distance(B'10', B'11') FROM t WHERE id = 1;
+DROP FUNCTION l2_distance(anyelement, anyelement), hamming_distance(anyelement, anyelement), later.l2_distance; DROP SCHEMA later
+----
+CREATE FUNCTION
+CREATE FUNCTION
+CREATE SCHEMA
+CREATE FUNCTION
+SET
+l2_distance | l2_distance | hamming_distance
+0 | -2 | 1
+SELECT 1
+DROP FUNCTION
+DROP SCHEMA
+
+CREATE FUNCTION l2_distance(vector, vector) RETURNS float8 RETURN -1
+----
+ERROR 42723: function "l2_distance" already exists with same argument types
+
 SELECT pg_describe_object('pg_cast'::regclass, oid, 0) FROM pg_cast WHERE castsource = 'vector'::regtype ORDER BY casttarget
 ----
 pg_describe_object

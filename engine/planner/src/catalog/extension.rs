@@ -5,14 +5,16 @@
 
 use super::acl::ObjectClass;
 use super::codec::tagged;
-use super::routine::Routine;
+use super::routine::{Language, Mode, Parameter, Routine};
 use super::stored::{Name as Named, NameRef};
 use super::{
     CatalogView, ColumnId, DatabaseId, Dependency, Described, Name, NameKind, Object, SchemaId, SearchPath, Stored,
     Table, Tie, UserType, quote_ident,
 };
 use crate::parser::Outline;
+use quorate_function::Param;
 use quorate_types::Type;
+use quorate_types::named::base::citext::CITEXT;
 use quorate_types::named::base::of_extension;
 use std::sync::Arc;
 
@@ -145,13 +147,58 @@ impl Extension {
     }
 }
 
-/// The extension that has an aggregate of this built-in name for its own types.
-pub(crate) fn overloading(aggregate: &str) -> Option<&'static str> {
-    match aggregate {
+/// The extension that has an aggregate or a function of this built-in name for its own types, without a declaration of its own.
+pub(crate) fn overloading(name: &str) -> Option<&'static str> {
+    match name {
         "avg" | "sum" => Some("vector"),
         "min" | "max" => Some("citext"),
+        _ => flags_of(name).map(|_| "citext"),
+    }
+}
+
+/// The position of the flags argument of a regular expression function that `citext` overloads.
+pub(crate) fn flags_of(name: &str) -> Option<usize> {
+    match name {
+        "regexp_match" | "regexp_matches" | "regexp_split_to_array" | "regexp_split_to_table" => Some(2),
+        "regexp_replace" => Some(3),
         _ => None,
     }
+}
+
+/// The extension that has functions of this name in PostgreSQL, and the OIDs of the parameters that each has there.
+fn signatures(name: &str) -> Option<(&'static str, Vec<Vec<u32>>)> {
+    const ANYELEMENT: u32 = 2283;
+    /// Declarations that stand in for PostgreSQL's casts.
+    const STAND_INS: [&str; 4] =
+        ["hstore.hstore(text)", "hstore.hstore(hstore)", "unaccent.unaccent(text, text)", "vector.l2_norm(vector)"];
+    let (citext, text) = (CITEXT.ty().oid(), Type::Text.oid());
+    let all = match name {
+        "set_limit" => return Some(("pg_trgm", vec![vec![Type::Float4.oid()]])),
+        "avg" | "sum" => vec![vec![of_extension("vector")?.1.oid()], vec![of_extension("halfvec")?.1.oid()]],
+        "min" | "max" => vec![vec![citext]],
+        "strpos" => vec![vec![citext; 2]],
+        "replace" => vec![vec![citext; 3]],
+        "split_part" => vec![vec![citext, citext, Type::Int4.oid()]],
+        "translate" => vec![vec![citext, citext, text]],
+        _ if let Some(place) = flags_of(name) => {
+            [place, place + 1].map(|count| [citext, citext, text, text][..count].to_vec()).into()
+        }
+        _ => {
+            let (extension, declared) = quorate_function::extension::declaring(name)?;
+            let oid = |param: &Param| if let Param::Fixed(ty) = param { ty.oid() } else { ANYELEMENT };
+            let all = quorate_function::signatures(declared)?
+                .iter()
+                .filter(|it| !STAND_INS.iter().any(|text| it.text.starts_with(text)))
+                .flat_map(|it| (it.required..=it.params.len()).map(move |count| &it.params[..count]));
+            return Some((extension.name, all.map(|params| params.iter().map(oid).collect()).collect()));
+        }
+    };
+    Some((overloading(name).unwrap_or("citext"), all))
+}
+
+/// Whether a routine has the name and the inputs of one of this extension's functions.
+pub(crate) fn duplicates(extension: &str, routine: &Routine) -> bool {
+    signatures(&routine.name).is_some_and(|(own, all)| own == extension && all.contains(&routine.input_types()))
 }
 
 impl CatalogView {
@@ -163,6 +210,18 @@ impl CatalogView {
     /// The extensions of a database, without `plpgsql`, which all have.
     pub fn extensions(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Extension>> {
         self.ids_in(NameKind::Extension, database.0).filter_map(|id| self.get(id))
+    }
+
+    /// The installed extensions' functions of this name, described like a user's as far as the choice among overloads needs. Their id is 0.
+    pub fn extension_routines(&self, database: DatabaseId, name: &str) -> Vec<Arc<Routine>> {
+        let Some((extension, all)) = signatures(name) else { return Vec::new() };
+        let Some(extension) = self.extension(database, extension) else { return Vec::new() };
+        let input = |ty| Parameter { name: String::new(), mode: Mode::In, ty, default: None };
+        let described = |types: Vec<u32>| Routine {
+            parameters: types.into_iter().map(input).collect(),
+            ..Routine::new(extension.schema, name.to_owned(), Language::Sql, String::new())
+        };
+        all.into_iter().map(described).map(Arc::new).collect()
     }
 
     /// The schema and a dot that must stand before a name from an extension; empty if the path finds it without.

@@ -207,9 +207,13 @@ fn is_built_in(name: &str) -> bool {
 }
 
 impl CatalogView {
-    /// The name of a routine in a call. That of a built-in function always gets its schema.
+    /// The name of a routine in a call. One that a built-in function or an extension's has too always gets its schema.
     pub fn spelled_call(&self, path: Option<&SearchPath>, routine: &Routine) -> String {
-        self.spelled_routine(path.filter(|_| !is_built_in(&routine.name)), routine)
+        self.spelled_routine(path.filter(|_| !is_built_in(&routine.name) && !self.rivals_extension(routine)), routine)
+    }
+
+    fn rivals_extension(&self, routine: &Routine) -> bool {
+        self.schema(routine.schema).is_some_and(|it| !self.extension_routines(it.database, &routine.name).is_empty())
     }
 
     /// Qualifies built-in calls in a text, so that no routine on the path can capture them.
@@ -263,6 +267,7 @@ impl CatalogView {
 
     fn has_rivals(&self, path: Option<&SearchPath>, routine: &Routine) -> bool {
         self.overloads(routine.schema.0, &routine.name).len() > 1
+            || self.rivals_extension(routine)
             || path.is_some_and(|path| self.routines_named(path, None, &routine.name).len() > 1)
     }
 

@@ -5,14 +5,16 @@
 
 use crate::binder::Binder;
 use crate::binder::expr::functions;
-use crate::binder::scope::ident;
+use crate::binder::scope::{ident, name_parts, name_span};
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::extension::overloading;
+use crate::catalog::extension::{duplicates, flags_of, overloading};
+use crate::catalog::routine::Routine;
 use crate::catalog::{Extension, SchemaId, system};
 use crate::parser::ExtensionStatement;
 use crate::plan::{Ddl, Expr, Need, Operator};
 use quorate_function::extension::{self, AVAILABLE, Available};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::named::base::citext::CITEXT;
 use quorate_types::named::base::{OF_EXTENSIONS, of_extension};
 use quorate_types::{CastKind, Type};
 use sqlparser::ast;
@@ -97,6 +99,11 @@ impl Binder<'_> {
         {
             return self.fail(SqlState::DUPLICATE_OBJECT, format!("type \"{name}\" already exists"), span);
         }
+        if let Some(routine) =
+            catalog.routines(database).find(|it| it.schema == schema && duplicates(available.name, it))
+        {
+            return Err(duplicate_function(routine));
+        }
         Ok(Ddl::CreateExtension(Extension { id: 0, database, schema, name: available.name.to_owned() }))
     }
 
@@ -157,8 +164,8 @@ impl Binder<'_> {
         Ok(self.extension_function(schema, name))
     }
 
-    /// Whether a qualified name is that of an aggregate that an extension overloads, as dumps write them.
-    pub(in crate::binder) fn has_extension_aggregate(&self, schema: &str, name: &str) -> bool {
+    /// Whether a qualified name is a built-in one that an extension overloads, as dumps write them.
+    pub(in crate::binder) fn has_extension_overload(&self, schema: &str, name: &str) -> bool {
         let (catalog, database) = (self.context.catalog, self.context.path.database);
         let is_there = |own: SchemaId| self.is_stored() || catalog.schema_named(database, schema) == Some(own);
         let found =
@@ -219,6 +226,32 @@ impl Binder<'_> {
         of_extension(name).filter(|(extension, _)| self.has_extension(extension)).map(|(_, ty)| ty)
     }
 
+    /// The arguments of a call. A regular expression function in the schema of `citext` searches only that type.
+    pub(in crate::binder) fn in_citext_schema(
+        &mut self,
+        name: &ast::ObjectName,
+        mut args: Vec<Expr>,
+    ) -> Result<Vec<Expr>> {
+        if name.0.len() < 2 || args.is_empty() {
+            return Ok(args);
+        }
+        let (parts, span) = (name_parts(name)?, name_span(name));
+        let [.., schema, bare] = parts.as_slice() else { return Ok(args) };
+        if schema == system::PG_CATALOG || flags_of(bare).is_none() || !self.has_extension_overload(schema, bare) {
+            return Ok(args);
+        }
+        if self.is_new_text() {
+            // Nodes of cluster version 4 find it under this schema only in FROM.
+            self.note_addition();
+            args[0] = self.untyped_as(args[0].clone(), &CITEXT.ty(), span)?;
+            if !args[0].ty().is_citext() {
+                let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
+                return Err(self.no_function(&parts.join("."), &types, span));
+            }
+        }
+        Ok(args)
+    }
+
     /// The function to call for `name`, which ignores case if it searches a `citext`.
     pub(in crate::binder) fn ignoring_case<'n>(
         &mut self,
@@ -232,6 +265,12 @@ impl Binder<'_> {
         let Some(place) = flags_of(name) else {
             return Ok(extension::declaring(name).filter(|(it, _)| it.name == "citext").map_or(name, |(_, own)| own));
         };
+        let is_own = |arg: &Expr| arg.ty().is_citext() || *arg.ty() == Type::Unknown;
+        if self.notes_members() && args.get(1).is_some_and(is_own) && args[2..].iter().all(|it| !it.ty().is_number()) {
+            let (declared, given) = (format!("citext.{name}"), Vec::from_iter(args.iter().map(|it| it.ty().clone())));
+            self.note_member_call(&declared, span);
+            self.note_member_casts(&declared, &given, &[], span);
+        }
         let flag = Expr::literal("i".into(), Type::Text);
         match args.pop() {
             Some(flags) if args.len() == place && flags.ty().is_string() => {
@@ -251,13 +290,9 @@ fn is_cipher(name: &str) -> bool {
     name.starts_with("pgp_") || matches!(name.trim_end_matches("_iv"), "encrypt" | "decrypt" | "armor" | "dearmor")
 }
 
-/// The position of the flags argument of a regular expression function that `citext` overloads.
-fn flags_of(name: &str) -> Option<usize> {
-    match name {
-        "regexp_match" | "regexp_matches" | "regexp_split_to_array" | "regexp_split_to_table" => Some(2),
-        "regexp_replace" => Some(3),
-        _ => None,
-    }
+pub(in crate::binder) fn duplicate_function(routine: &Routine) -> Error {
+    let message = format!("function \"{}\" already exists with same argument types", routine.name);
+    Error::new(SqlState::DUPLICATE_FUNCTION, message)
 }
 
 /// Whether a function treats a `citext` differently from a text.

@@ -76,6 +76,81 @@ impl Binder<'_> {
         });
     }
 
+    /// Notes the casts of the arguments of such a call, if a user's overload in the extension's schema could take them as they are.
+    pub(in crate::binder) fn note_member_casts(
+        &self,
+        declared: &str,
+        given: &[Type],
+        wanted: &[Option<Type>],
+        span: Span,
+    ) {
+        let BindContext { catalog, path, .. } = self.context;
+        let Some((extension, name)) = declared.split_once('.').filter(|_| self.notes_members()) else { return };
+        let schema = catalog.extension(path.database, extension).and_then(|it| catalog.schema_name(it.schema));
+        if catalog.routines_named(path, schema, name).is_empty() {
+            return;
+        }
+        // The functions of `citext` are declared with `text`.
+        let mut own = catalog.extension_routines(path.database, name).into_iter();
+        let own = own.find(|it| extension == "citext" && it.parameters.len() == given.len());
+        let own = own.map(|own| Vec::from_iter(own.parameters.iter().map(|it| catalog.declared_type(it.ty))));
+        for (place, (given, wanted)) in given.iter().zip(own.as_deref().unwrap_or(wanted)).enumerate() {
+            let Some(ty) = wanted.as_ref().filter(|it| !it.same_base(given) && **it != Type::Record) else { continue };
+            self.note_edits(|outline| {
+                let open = outline.at_byte(bytes_of(span)?.end);
+                outline.name(open.checked_sub(1)?).filter(|written| written == name)?;
+                let Range { start, end } = outline.bytes(outline.arguments(open).get(place)?.clone());
+                Some(vec![(end..end, format!(")::{}", self.spelled(ty))), (start..start, "(".to_owned())])
+            });
+        }
+    }
+
+    /// Notes the prefix operator at `span`, if its call is of an extension's function.
+    pub(in crate::binder) fn note_prefix_operator(&self, symbol: &str, call: &Expr, span: Span) {
+        let Expr::Call { function, .. } = call else { return };
+        let Some((extension, _)) = function.name().split_once('.').filter(|_| self.notes_members()) else { return };
+        let BindContext { catalog, path, .. } = self.context;
+        self.note_edits(|outline| {
+            let (bytes, schema) = (bytes_of(span)?, catalog.extension_schema(path.database, extension)?);
+            let at = outline.at_byte(bytes.start);
+            let end = match outline.is(at, "operator") {
+                true => outline.pieces.get(outline.closing(at + 1))?.bytes.end,
+                false if catalog.qualifier(path, extension).is_empty() => return None,
+                false => bytes.end,
+            };
+            Some(vec![(bytes.start..end, format!("OPERATOR({schema}.{symbol})"))])
+        });
+    }
+
+    /// Notes the schema that is written in a comparison of rows. All their fields have their operators there, so the first one tells.
+    pub(in crate::binder) fn note_row_operator(&self, op: &BinaryOperator, trees: [&ast::Expr; 2], bound: &Expr) {
+        let BinaryOperator::PGCustomBinaryOperator(parts) = op else { return };
+        if self.notes_members()
+            && matches!(parts.as_slice(), [schema, _] if !schema.trim_matches('"').eq_ignore_ascii_case(PG_CATALOG))
+        {
+            let mut first = None;
+            bound.walk(&mut |part| first = first.or(comparison_extension(part.ty())));
+            if let Some(extension) = first {
+                self.note_operator_schema(extension, trees);
+            }
+        }
+    }
+
+    /// Notes ASC or DESC in place of the `USING OPERATOR(schema.op)` behind a sort key, which means no more than that.
+    pub(in crate::binder) fn note_sort_operator(&self, key: &ast::Expr, descending: bool) {
+        self.note_edits(|outline| {
+            let is_clause =
+                |at: &usize| outline.is(*at, "using") && outline.is(at + 1, "operator") && outline.is(at + 4, ".");
+            let behind = outline.at_byte(bytes_of(key.span())?.end);
+            let at = (behind..outline.pieces.len())
+                .filter(is_clause)
+                .find(|at| operand_before(outline, key, *at).is_some())?;
+            let word = if descending { "DESC" } else { "ASC" };
+            (outline.name(at + 3)? != PG_CATALOG)
+                .then(|| vec![(outline.bytes(at..outline.closing(at + 2) + 1), word.to_owned())])
+        });
+    }
+
     /// Applies an operator to the bound forms of two trees, and notes it if it is an extension's.
     pub(in crate::binder) fn noted_operator(
         &mut self,

@@ -123,7 +123,8 @@ impl Binder<'_> {
             return self.unary_op(op, &ast::Expr::Nested(Box::new(value.clone())), span);
         }
         let operand = self.expr(value)?;
-        self.base_operator(&symbol, std::slice::from_ref(&operand), span)?.ok_or_else(|| {
+        let call = self.base_operator(&symbol, std::slice::from_ref(&operand), span)?;
+        call.inspect(|call| self.note_prefix_operator(&symbol, call, span)).ok_or_else(|| {
             let message = format!("operator does not exist: {symbol} {}", operand.ty().sql_name());
             self.at(Error::new(SqlState::UNDEFINED_FUNCTION, message), span)
         })

@@ -122,6 +122,7 @@ impl Binder<'_> {
         self.need_function(name, &choice.args);
         self.note_built_in(&choice);
         self.note_member_call(name, span);
+        self.note_member_casts(name, &types, &choice.args, span);
         *args = self.cast_args(&choice, std::mem::take(args), span)?;
         self.collate_search(name, args, span)?;
         if let Some(setting) = choice.function.setting() {

@@ -87,7 +87,8 @@ impl Binder<'_> {
 
     pub(in crate::binder) fn args(&mut self, call: &Call<'_>) -> Result<Vec<Expr>> {
         let args: Vec<&ast::Expr> = call.args.iter().map(|arg| &**arg).collect();
-        self.arguments(&call.name, &args, &call.names, call.span)
+        let args = self.arguments(&call.name, &args, &call.names, call.span)?;
+        self.in_citext_schema(call.written, args)
     }
 
     /// Functions of the standard that are called without parentheses, or with a number of digits only.
@@ -504,7 +505,7 @@ impl Binder<'_> {
         match parts.pop().as_deref() {
             schema if let Some(declared) = self.called_in_extension(schema, &name, span)? => Ok(declared.to_owned()),
             None | Some("pg_catalog" | "information_schema") => Ok(name),
-            Some(schema) if self.has_extension_aggregate(schema, &name) => Ok(name),
+            Some(schema) if self.has_extension_overload(schema, &name) => Ok(name),
             Some(QUORATE) => Ok(format!("{QUORATE}.{name}")),
             Some(schema) => Ok(format!("{schema}.{name}")),
         }

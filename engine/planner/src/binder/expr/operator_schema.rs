@@ -71,8 +71,8 @@ impl Binder<'_> {
         self.coerce(left, &Type::Text, CastKind::Implicit, span)
     }
 
-    /// Gives an operand without a type that of the operator of `citext`.
-    fn untyped_as(&mut self, operand: Expr, citext: &Type, span: Span) -> Result<Expr> {
+    /// Gives an operand without a type that of the operator or function of `citext`.
+    pub(in crate::binder) fn untyped_as(&mut self, operand: Expr, citext: &Type, span: Span) -> Result<Expr> {
         if *operand.ty() != Type::Unknown {
             return Ok(operand);
         }

@@ -17,7 +17,9 @@ impl Binder<'_> {
             _ => {}
         }
         if let Some(compare) = compare_op(op).filter(|_| is_row(left)) {
-            return self.compare_rows((compare, Some(op)), left, right, whole.span());
+            let bound = self.compare_rows((compare, Some(op)), left, right, whole.span())?;
+            self.note_row_operator(op, [left, right], &bound);
+            return Ok(bound);
         }
         let span = if is_long_chain(left) { right.span() } else { whole.span() };
         if *op == B::Overlaps {

@@ -72,7 +72,7 @@ impl Binder<'_> {
             self.note(|notes| notes.unaliased.extend(alias.is_none().then_some(span)));
             return self.source_of(&bare, (rows, column.as_deref()), alias, ordinality, span);
         }
-        let name = match name_parts(name)?.as_slice() {
+        let declared = match name_parts(name)?.as_slice() {
             [schema, name] if schema == QUORATE => format!("{QUORATE}.{name}"),
             [schema @ .., name]
                 if let Some(declared) = self.called_in_extension(schema.last().map(String::as_str), name, span)? =>
@@ -81,8 +81,9 @@ impl Binder<'_> {
             }
             parts => parts.last().cloned().unwrap_or_default(),
         };
-        let bound = self.in_function(|binder| binder.arguments(&name, &given, &names, span))?;
-        self.function_of(&name, bound, alias, ordinality, span)
+        let bound = self.in_function(|binder| binder.arguments(&declared, &given, &names, span))?;
+        let bound = self.in_citext_schema(name, bound)?;
+        self.function_of(&declared, bound, alias, ordinality, span)
     }
 
     pub(in crate::binder) fn function_of(

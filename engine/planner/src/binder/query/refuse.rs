@@ -254,6 +254,9 @@ impl Binder<'_> {
                 Some(ast::OrderBySort::Desc) => true,
                 Some(ast::OrderBySort::Using(operator)) => self.is_descending(operator, expr.span())?,
             };
+            if matches!(direction, Some(ast::OrderBySort::Using(name)) if name.0.len() > 1) && self.notes_members() {
+                self.note_sort_operator(expr, descending);
+            }
             sort.push(SortBy { expr, descending, nulls_first: nulls_first.unwrap_or(descending) });
         }
         Ok(sort)

@@ -2,15 +2,13 @@
 
 use super::super::scope::{Level, name_parts, name_span};
 use super::super::{BindContext, Binder};
-use super::choose::{Arguments, Fit, choose};
+use super::choose::{Arguments, Fit, choose, contest};
 use crate::binder::expr::call::Call;
 use crate::binder::expr::functions;
-use crate::binder::expr::operator_schema::comparison_extension;
 use crate::binder::query::from_function::Rows;
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::codec::version4::knows_type;
-use crate::catalog::extension::overloading;
 use crate::catalog::routine::{Language, Mode, Routine, TRIGGER, is_syntax};
 use crate::catalog::stored::Name;
 use crate::parser::Outline;
@@ -73,7 +71,11 @@ impl Binder<'_> {
         let Some(fit) = self.best_function(&candidates, &function.name, &arguments)? else {
             let is_scalar = functions::scalar(&call.name).is_some() && functions::table_function(&call.name).is_none();
             let is_simple = is_scalar && arguments.names.is_empty() && !arguments.is_spread;
-            return is_simple.then(|| self.call(&call.name, arguments.values, call.span)).transpose();
+            if !is_simple {
+                return Ok(None);
+            }
+            let args = self.in_citext_schema(call.written, arguments.values)?;
+            return self.call(&call.name, args, call.span).map(Some);
         };
         let rows = self.rows_of_routine(&fit, arguments, call.span)?;
         if fit.routine.returns_set {
@@ -170,15 +172,18 @@ impl Binder<'_> {
         let types: Vec<Type> = arguments.values.iter().map(|value| value.ty().clone()).collect();
         let rival = functions::scalar(built_in).and_then(|found| functions::choose(found, &types));
         let aggregate = functions::aggregate(built_in).and_then(|function| function.typing(&types)).map(|_| true);
-        let aggregate = aggregate.or(match (parts.as_slice(), types.as_slice()) {
-            ([schema, bare], [ty]) if comparison_extension(ty).is_some_and(|it| overloading(bare) == Some(it)) => {
-                self.has_extension_aggregate(schema, bare).then_some(false)
-            }
-            _ => None,
-        });
         let fits = choose(self.context.catalog, candidates, arguments);
-        if arguments.names.is_empty() && self.extension_wins(&parts, &fits, &types) {
-            return Ok(None);
+        if arguments.names.is_empty() {
+            let best = self.beside_extension(candidates, &parts, arguments, fits.is_empty());
+            // A shown text has lost its name references. A tie in it comes from a routine that was made later.
+            let is_tie = !self.is_new_text() && best.iter().any(Fit::is_of_extension);
+            if is_tie || !best.is_empty() && best.iter().all(Fit::is_of_extension) {
+                return Ok(None);
+            } else if !best.is_empty() && rival.is_none() {
+                return self.only_fit(best, name, arguments, false).map(Some);
+            } else if fits.is_empty() && self.extension_takes(&parts, &types) {
+                return Ok(None);
+            }
         }
         let hides = |fit: &Fit, wanted: &[Option<Type>]| {
             self.context.catalog.precedes_built_ins(self.context.path, &fit.routine)
@@ -199,17 +204,43 @@ impl Binder<'_> {
         }
     }
 
-    /// Whether a call means an extension's function rather than a user's overload: none of those fits, or only the extension's takes
-    /// an argument of its own type as it is.
-    fn extension_wins(&self, name: &[String], fits: &[Fit], given: &[Type]) -> bool {
+    /// The best among the users' routines and an extension's functions of one name; empty if the latter do not compete for the call.
+    fn beside_extension(
+        &self,
+        candidates: &[Arc<Routine>],
+        name: &[String],
+        arguments: &Arguments,
+        has_no_rival: bool,
+    ) -> Vec<Fit> {
+        let BindContext { catalog, path, .. } = self.context;
+        let Some((bare, schema)) = name.split_last() else { return Vec::new() };
+        let mut own = catalog.extension_routines(path.database, bare);
+        let Some(home) = own.first().map(|routine| routine.schema) else { return Vec::new() };
+        let (schemas, types) = (catalog.path_schemas(path, true), || arguments.values.iter().map(Expr::ty));
+        let is_found = match schema.last() {
+            Some(schema) => catalog.schema_on(path, schema) == Some(home),
+            None if functions::aggregate(bare).is_some() => false,
+            None if functions::scalar(bare).is_some() => types().next().is_some_and(Type::is_citext),
+            // Off the path it is found too, but takes from a user's routine only the calls with its own types.
+            None => schemas.contains(&home) || types().any(|ty| ty.extension().is_some()),
+        };
+        // In a body without name references, a user's routine hides the extension's as in 0.3.0: an index may hold its results.
+        let is_old = self.reads_as_stored && self.variables.is_some() && !self.notes_members();
+        if !is_found || is_old && !has_no_rival && types().all(knows_type) {
+            return Vec::new();
+        }
+        // That release also let a routine take the very place of an extension's.
+        own.retain(|own| !candidates.iter().any(|it| it.schema == home && it.input_types() == own.input_types()));
+        own.extend_from_slice(candidates);
+        own.sort_by_key(|routine| schemas.iter().position(|it| *it == routine.schema).unwrap_or(usize::MAX));
+        contest(catalog, &own, arguments, !self.is_new_text())
+    }
+
+    /// Whether the declaration of an extension's function takes these types. It may take more than the function does in PostgreSQL.
+    fn extension_takes(&self, name: &[String], given: &[Type]) -> bool {
         let Some((bare, schema)) = name.split_last() else { return false };
         let declared = self.extension_function(schema.last().map(String::as_str), bare);
-        let takes_own = |(wanted, given): (&Option<Type>, &Type)| {
-            given.extension().is_some() && wanted.as_ref().is_some_and(|wanted| wanted.same_base(given))
-        };
-        declared.and_then(functions::scalar).and_then(|found| functions::choose(found, given)).is_some_and(|choice| {
-            fits.is_empty() || !fits.iter().any(Fit::is_exact) && choice.args.iter().zip(given).any(takes_own)
-        })
+        declared.and_then(functions::scalar).is_some_and(|found| functions::choose(found, given).is_some())
     }
 
     /// Whether a call still means a user's function, as it did in the releases without the built-in `rival`.

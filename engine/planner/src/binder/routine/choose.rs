@@ -60,6 +60,21 @@ impl Fit {
             && arguments.declared().zip(&self.places).all(|(ty, place)| self.routine.parameters[*place].ty == ty.oid())
     }
 
+    /// For each argument, the type of its parameter; `None` if that is polymorphic.
+    fn wanted(&self, catalog: &CatalogView) -> Vec<Option<Type>> {
+        let of = |place: &usize| {
+            let parameter = &self.routine.parameters[*place];
+            let ty = catalog.declared_type(parameter.ty).filter(|_| polymorphic(parameter.ty).is_none())?;
+            if self.gathers && parameter.mode == Mode::Variadic { ty.element().cloned() } else { Some(ty) }
+        };
+        self.places.iter().map(of).collect()
+    }
+
+    /// Whether it stands for the function of an extension.
+    pub fn is_of_extension(&self) -> bool {
+        self.routine.id == 0
+    }
+
     /// The type that a declared one is in this call.
     pub fn resolved(&self, catalog: &CatalogView, oid: u32) -> Result<Type> {
         resolved(catalog, oid, &self.elements)
@@ -120,6 +135,63 @@ pub(super) fn choose(catalog: &CatalogView, candidates: &[Arc<Routine>], argumen
     let first = fits.first().map(|fit| fit.routine.schema);
     fits.retain(|fit| Some(fit.routine.schema) == first);
     fits
+}
+
+/// Like [`choose`], where some candidates are an extension's; empty unless one of those fits. It takes PostgreSQL's steps one by one, since
+/// a user's routine must win no call that it would lose there. With `is_cast`, only those compete that need no cast of an argument.
+pub(super) fn contest(
+    catalog: &CatalogView,
+    candidates: &[Arc<Routine>],
+    arguments: &Arguments,
+    is_cast: bool,
+) -> Vec<Fit> {
+    type Wanted = Vec<Option<Type>>;
+    let given: Vec<&Type> = arguments.values.iter().map(|value| value.ty().base()).collect();
+    let count = |wanted: &Wanted, test: &dyn Fn(&Type, &Type) -> bool| {
+        wanted.iter().zip(&given).filter(|(wanted, given)| wanted.as_ref().is_some_and(|it| test(it, given))).count()
+    };
+    let (mut all, mut has_extension) = (Vec::<(Fit, Wanted)>::new(), false);
+    for fit in candidates.iter().filter_map(|routine| fit(catalog, routine, arguments)) {
+        has_extension |= fit.is_of_extension();
+        let wanted = fit.wanted(catalog);
+        let hides = |(earlier, types): &(Fit, Wanted)| {
+            *types == wanted && (earlier.routine.schema != fit.routine.schema || fit.gathers && !earlier.gathers)
+        };
+        let needs_cast = count(&wanted, &|it, given| *it != Type::Record && !it.base().same_base(given)) > 0;
+        if !all.iter().any(hides) && (fit.is_of_extension() || !is_cast || !needs_cast) {
+            all.push((fit, wanted));
+        }
+    }
+    if !has_extension {
+        return Vec::new();
+    }
+    let keep_best = |all: &mut Vec<(Fit, Wanted)>, score: &dyn Fn(&Fit, &Wanted) -> usize| {
+        let best = all.iter().map(|(fit, wanted)| score(fit, wanted)).max();
+        all.retain(|(fit, wanted)| Some(score(fit, wanted)) == best);
+    };
+    let is_preferred = |it: &Type, given: &Type| it.is_preferred() && it.category() == given.category();
+    keep_best(&mut all, &|fit, _| usize::from(fit.is_for_domains(arguments)));
+    keep_best(&mut all, &|_, wanted| count(wanted, &Type::same_base));
+    keep_best(&mut all, &|_, wanted| count(wanted, &|it, given| it.same_base(given) || is_preferred(it, given)));
+    // A literal is taken for a string if any candidate wants one, or else for the category that all want.
+    let untyped = || (0..given.len()).filter(|at| *given[*at] == Type::Unknown);
+    let class = |ty: &Option<Type>| (ty.as_ref().map(Type::category), ty.as_ref().is_some_and(Type::is_preferred));
+    let class_at = |at: usize| {
+        let classes = || all.iter().map(|(_, wanted)| class(&wanted[at]));
+        let (first, _) = classes().next()?;
+        let string = classes().filter(|it| it.0 == Some(Category::String)).max_by_key(|it| it.1);
+        string.or_else(|| classes().max_by_key(|it| it.1).filter(|_| classes().all(|it| it.0 == first)))
+    };
+    if let Some(classes) = untyped().map(class_at).collect::<Option<Vec<_>>>() {
+        keep_best(&mut all, &|_, wanted| usize::from(untyped().map(|at| class(&wanted[at])).eq(classes.clone())));
+    }
+    // At last it is taken for the type of the other arguments, if they have only one.
+    let mut typed = given.iter().filter(|ty| ***ty != Type::Unknown);
+    if let Some(only) = typed.next().filter(|first| typed.all(|ty| ty.same_base(first))) {
+        let refuses = |wanted: &Wanted| count(wanted, &|it, _| !can_cast(only, it, CastKind::Implicit));
+        keep_best(&mut all, &|_, wanted| usize::from(refuses(wanted) == 0));
+    }
+    all.into_iter().map(|(fit, _)| fit).collect()
 }
 
 /// For each argument the position of its parameter, and whether the variadic parameter collects arguments.

@@ -4,8 +4,10 @@ use super::super::Binder;
 use super::super::scope::{ident, name_parts, name_span};
 use super::choose::typed;
 use crate::binder::ddl::drop::dropping;
+use crate::binder::ddl::extension::duplicate_function;
 use crate::binder::expr::functions;
 use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::extension::duplicates;
 use crate::catalog::routine::{
     Language, Mode, Parameter, Polymorphic, Routine, Shape, TRIGGER, own_types, polymorphic,
 };
@@ -143,13 +145,16 @@ impl Binder<'_> {
                 self.check_replacement(&known, routine)?;
                 routine.id = known.id;
             }
-            Some(_) => {
-                let message = format!("function \"{}\" already exists with same argument types", routine.name);
-                return Err(Error::new(SqlState::DUPLICATE_FUNCTION, message));
-            }
-            None => {}
+            None if !self.duplicates_extension(routine) => {}
+            _ => return Err(duplicate_function(routine)),
         }
         Ok(())
+    }
+
+    /// Whether an extension has a function of the same name and inputs in the routine's schema.
+    fn duplicates_extension(&self, routine: &Routine) -> bool {
+        let mut extensions = self.context.catalog.extensions(self.context.path.database);
+        extensions.any(|it| it.schema == routine.schema && duplicates(&it.name, routine))
     }
 
     /// The routine that has the same name and inputs.
@@ -359,11 +364,11 @@ impl Binder<'_> {
             }
         }
         self.need_on_schema(moved.schema, Rights::CREATE);
-        if let Some(rival) =
-            self.rival(&moved).filter(|rival| rival.id != known.id || matches!(change, Change::Rename(_)))
-        {
+        let is_new_place = moved.schema != known.schema || matches!(change, Change::Rename(_));
+        if is_new_place && (self.rival(&moved).is_some() || self.duplicates_extension(&moved)) {
+            let shown = self.rival(&moved).unwrap_or_else(|| Arc::new(moved.clone()));
             let (signature, schema) =
-                (catalog.routine_signature(self.context.path, &rival), catalog.schema_name(moved.schema));
+                (catalog.routine_signature(self.context.path, &shown), catalog.schema_name(moved.schema));
             let message = format!("function {signature} already exists in schema \"{}\"", schema.unwrap_or_default());
             return Err(Error::new(SqlState::DUPLICATE_FUNCTION, message));
         }
