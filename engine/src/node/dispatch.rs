@@ -15,6 +15,7 @@ use quorate_storage::{FIRST_USER_RANGE, Feature, NodeId, StoreHandle, codec};
 use quorate_txn::router::Server;
 use quorate_txn::service::kind;
 use std::net::SocketAddr;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -29,6 +30,8 @@ pub(crate) const SURVEY: u16 = 0x0104;
 pub(crate) const ORDERS: u16 = 0x0105;
 /// Kind of a call that asks the node to drain; answered by `true`.
 pub(crate) const DRAIN: u16 = 0x0106;
+/// Long enough for the answer to [`DRAIN`] to be sent twice over a distant link.
+const ANSWERING: Duration = Duration::from_secs(1);
 
 /// Kind of a call that asks for the gateway's [`quorate_txn::router::Demand`]. Known since `Feature::Demand`.
 pub(crate) const DEMAND: u16 = 0x010b;
@@ -70,6 +73,14 @@ impl Inner {
         let answer = self.running.transport.as_ref()?.call(PeerId(node.0), message, deadline).await;
         answer.inspect_err(|error| tracing::debug!(%node, kind, %error, "a call was not answered")).ok()
     }
+
+    /// Waits if another node has asked for the drain. An idle node would stop before its answer has left, and a closing
+    /// connection drops what it has not delivered.
+    pub(super) async fn let_answer_leave(&self) {
+        if self.is_asked_to_drain.load(Ordering::Acquire) {
+            self.runtime.sleep(ANSWERING).await;
+        }
+    }
 }
 
 impl Dispatch {
@@ -96,6 +107,7 @@ impl Dispatch {
                 Vec::new()
             }
             DRAIN => {
+                node.is_asked_to_drain.store(true, Ordering::Release);
                 node.draining.cancel();
                 codec::encode(&true)
             }

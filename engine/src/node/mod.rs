@@ -73,6 +73,7 @@ use start::running::Lives;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -135,6 +136,8 @@ pub(crate) struct Inner {
     gateway: std::sync::OnceLock<std::sync::Weak<Gateway>>,
     /// Cancelled once the node is about to stop.
     draining: CancellationToken,
+    /// Whether another node has asked this one to drain, and waits for the answer.
+    is_asked_to_drain: AtomicBool,
     running: Lives,
 }
 
@@ -351,6 +354,7 @@ impl Node {
     pub async fn shutdown(&self) -> Result<()> {
         self.inner.put_in_order().await;
         self.inner.hand_over().await;
+        self.inner.let_answer_leave().await;
         self.inner.running.stop().await;
         match self.failure() {
             Some(failure) => Err(failure),

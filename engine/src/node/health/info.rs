@@ -220,16 +220,12 @@ impl ClusterInfo for Inner {
             self.draining.cancel();
             return Ok(());
         }
-        if self.call(id, DRAIN, Vec::new(), PASSING_ON).await.is_some_and(|answer| !answer.is_empty()) {
-            return Ok(());
-        }
-        // An idle node can stop before its answer has left.
-        let census = self.census().await?;
-        if census.answering.contains(&id) && !census.draining.contains(&id) {
-            let message = format!("node {node} did not get the request to drain");
-            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Try again."));
-        }
-        Ok(())
+        let answer = self.call(id, DRAIN, Vec::new(), PASSING_ON).await;
+        answer.filter(|answer| !answer.is_empty()).map(drop).ok_or_else(|| {
+            let message = format!("node {node} did not answer the request to drain");
+            Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                .with_hint("It may drain nevertheless: see SHOW NODES.")
+        })
     }
 
     async fn cluster_settings(&self) -> Result<Vec<SettingStatus>> {

@@ -427,6 +427,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         budget: profile.budget,
         gateway: OnceLock::new(),
         draining: dispatch.draining.clone(),
+        is_asked_to_drain: false.into(),
         running,
     });
     let mut stored = place.settings()?;
