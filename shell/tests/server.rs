@@ -154,6 +154,18 @@ fn a_taken_port_is_told_before_anything_is_written() {
 }
 
 #[test]
+fn a_missing_certificate_is_told_before_anything_is_written() {
+    let directory = tempfile::tempdir().unwrap();
+    let [path, missing] = ["n1", "missing.pem"].map(|name| directory.path().join(name));
+    let (dir, file) = (path.to_str().unwrap(), missing.to_str().unwrap());
+    let flags = ["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0"];
+    let ran = run(["start", dir, "--sql-cert", file, "--sql-key", file].iter().chain(&flags));
+    assert_eq!(ran.code, 1);
+    assert!(ran.err.contains(&format!("cannot read {file}")), "{}", ran.err);
+    assert!(!path.exists());
+}
+
+#[test]
 fn a_damaged_token_is_2_and_a_silent_directory_3() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().to_str().unwrap();

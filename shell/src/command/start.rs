@@ -272,6 +272,7 @@ fn resolve(text: &str, port: u16) -> Result<SocketAddr, Failure> {
 pub fn run(context: &Context, args: StartArgs) -> Result<(), Failure> {
     let options = args.options()?;
     check_ports(&args, &options)?;
+    check_certificate(&args)?;
     let guard = founding::check(&args.dir, args.expected())?;
     let clients = raise_file_limit();
     if clients < args.max_connections {
@@ -319,6 +320,14 @@ fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
             .map_err(|error| taken("nodes", "--node-addr", network.listen, error))?;
     }
     Ok(())
+}
+
+/// Fails if a file of the certificate cannot be read, before anything is written to the directory.
+fn check_certificate(args: &StartArgs) -> Result<(), Failure> {
+    args.sql_cert.iter().chain(&args.sql_key).try_for_each(|path| {
+        let failed = |error| Failure::new(Exit::Failed, format!("cannot read {}: {error}", path.display()));
+        std::fs::File::open(path).map(drop).map_err(failed)
+    })
 }
 
 async fn serve(context: &Context, args: &StartArgs, options: NodeOptions, guard: Guard) -> Result<(), Failure> {
