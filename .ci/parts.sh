@@ -52,11 +52,11 @@ run_part() { # NAME
   fi
   if ! execute "$1" "$limit"; then
     if [ $((SECONDS - began)) -ge "$limit" ]; then outcome='TIMED OUT'; else outcome=FAILED; fi
-    install -D -m 644 "$results/$1.log" "$(failed_log "$1")"
   fi
   cpu=$(awk -F '[ms ]+' 'END { printf "%d", 60 * ($1 + $3) + $2 + $4 }' "$scratch/$1/.times" 2>/dev/null) || true
   if [ "$outcome" = passed ]; then rm -rf "${scratch:?}/$1"; fi
   if [ "$(version)" != "$tested" ]; then outcome=STALE && echo 'the source has changed during the run' >>"$results/$1.log"; fi
+  case $outcome in FAILED | 'TIMED OUT') install -D -m 644 "$results/$1.log" "$(failed_log "$1")" ;; esac
   record "$1" "$outcome" $((SECONDS - began)) "$cpu"
   printf '%7s  %s: %s after %s\n' "$(clock "$SECONDS")" "$1" "$outcome" "$(clock $((SECONDS - began)))"
 }

@@ -39,7 +39,7 @@ table() {
   sleep 20
   disk "after the load"
   local before commit loaded
-  loaded=$(du -sk "$dir/q1/state" | cut -f1)
+  loaded=$({ du -sk "$dir/q1/state" 2>/dev/null || true; } | cut -f1)
   before=$(sql "select quorate.create_cursor('bench')")
   sql "update big set n = -1 where id in (select i * $((rows / 1000)) from generate_series(1, 1000) i)"
   commit=$(sql "select max(commit_id) from quorate.changes($before)")

@@ -51,6 +51,7 @@ moves() {
   steady calm true
   steady splits split_at < <(for n in $(seq 7); do sleep "$(ratio "$time" 9)" && echo $((n * rows / 8)); done)
   steady moves join 4 1
+  for n in 1 2 3 4; do holds "$n" 'SELECT true' || fail "node $n has died"; done
   holds 1 'SELECT ranges > 0 FROM quorate.nodes WHERE node_id = 4' || fail 'no replica has moved'
   echo "replicas moved meanwhile: $(sql 1 'SELECT ranges FROM quorate.nodes WHERE node_id = 4')"
 }

@@ -109,7 +109,7 @@ compare() { # KIND
     for run in $(seq "$runs"); do tpcc "$q_urls" prepared "$run" "$(warming "$run")" >>"$dir/spread"; done
   fi
   check "$q_url"
-  stop_all
+  end_round
   if wanted "$1"; then report "$1 load, seconds" PostgreSQL "$dir/postgres.load" Quorate "$dir/quorate.load"; fi
   for protocol in simple prepared; do
     if wanted "$1"; then report "$1 $protocol" PostgreSQL "$dir/postgres-$1.$protocol" Quorate "$dir/quorate-$1.$protocol"; fi
@@ -168,7 +168,7 @@ if [ -n "$against" ]; then
         tpcc "$q_url" prepared "$run" "$(warming "$run")" >>"$dir/$1.$nodes"
       done
     done
-    stop_all
+    end_round
     report "$1 prepared" old "$dir/$1.old" new "$dir/$1.new"
     rm -rf "$dir"/old? "$dir"/new?
   }

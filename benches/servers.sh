@@ -25,6 +25,11 @@ stop_all() {
     if [ -f "$data/postmaster.pid" ]; then as_postgres "$pg/pg_ctl -D $data -m fast -w stop" >/dev/null; fi
   done
 }
+# A majority serves without a node that has died, so the figures would be those of a smaller cluster.
+end_round() {
+  for pid in "${pids[@]}"; do kill -0 "$pid" || { tail "$dir"/*.log >&2 && exit 1; }; done
+  stop_all
+}
 trap 'stop_all; rm -rf "$dir"' EXIT
 
 pg_settings() {

@@ -31,6 +31,7 @@ three_nodes
 sql 1 'CREATE TABLE tick AS SELECT 0 AS n'
 "$quorate" backup "$dir/n1" "$store" --shared --every "${every}s"
 begin_tpcc run 1 2 3
+writers=$!
 note_moment 1
 
 for _ in 1 2 3; do
@@ -49,7 +50,9 @@ sleep $((RANDOM % every))
 
 step "the cluster is destroyed"
 end=$EPOCHREALTIME
+end_tpcc "$writers"
 destroy
+judge_tpcc run $((3 * clients))
 "$quorate" backup verify "$store"
 "$quorate" backup list "$store"
 

@@ -103,6 +103,8 @@ for n in 2 1 3 1; do
   sleep "$pause"
 done
 end_tpcc "$writers"
+# Each of the five kills may end every client's connection.
+judge_tpcc beside $((5 * clients))
 end=$(sql 1 'SELECT pg_current_wal_lsn()')
 await holds 1 "SELECT confirmed_flush_lsn >= '$end' FROM pg_replication_slots WHERE slot_name = 'back'"
 pg_sql 'DROP SUBSCRIPTION back' back
