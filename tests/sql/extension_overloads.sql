@@ -45,6 +45,13 @@ CREATE FUNCTION first(citext, citext) RETURNS citext RETURN $1; CREATE AGGREGATE
 CREATE FUNCTION
 ERROR 42723: function "max" already exists with same argument types
 
+-- differs: a procedure is refused as a duplicate
+CREATE OR REPLACE PROCEDURE kit.set_limit(real) LANGUAGE sql AS ''
+----
+ERROR 42723: function "set_limit" already exists with same argument types
+---- PostgreSQL
+ERROR 42809
+
 -- Only a superuser may replace one.
 BEGIN; CREATE OR REPLACE FUNCTION kit.similarity(text, text) RETURNS real RETURN -1; SELECT similarity(a, a), kit.similarity(a, a) FROM t
 ----
@@ -54,7 +61,6 @@ similarity | similarity
 -1 | -1
 SELECT 1
 
--- differs: the wording
 ROLLBACK; BEGIN; CREATE ROLE overloader; GRANT ALL ON SCHEMA kit TO overloader; SET LOCAL ROLE overloader;
 CREATE OR REPLACE FUNCTION kit.similarity(text, text) RETURNS real RETURN -1
 ----
@@ -64,13 +70,6 @@ CREATE ROLE
 GRANT
 SET
 ERROR 42501: must be superuser to replace a function of an extension
----- PostgreSQL
-ROLLBACK
-BEGIN
-CREATE ROLE
-GRANT
-SET
-ERROR 42501: must be owner of function similarity
 
 ROLLBACK; CREATE FUNCTION late.similarity(text, text) RETURNS real RETURN -1; CREATE FUNCTION kit.other(text, text) RETURNS real RETURN -1
 ----

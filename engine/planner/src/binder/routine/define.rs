@@ -147,7 +147,9 @@ impl Binder<'_> {
             }
             None if !self.duplicates_extension(routine) => {}
             // The routine hides the extension's function, which belongs to the first superuser in PostgreSQL.
-            None if or_replace => self.need(Need::Superuser("must be superuser to replace a function of an extension")),
+            None if or_replace && !routine.is_procedure => {
+                self.need(Need::Superuser("must be superuser to replace a function of an extension"))
+            }
             _ => return Err(duplicate_function(routine)),
         }
         Ok(())
