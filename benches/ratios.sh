@@ -239,5 +239,5 @@ if wanted idle; then
   sleep 20
   after=$(cpu_ticks)
   awk -v t="$((after - before))" -v hz="$(getconf CLK_TCK)" 'BEGIN { printf "idle: three nodes use %.2f %% of one core\n", t / hz / 20 * 100 }'
-  stop_all
+  end_round
 fi

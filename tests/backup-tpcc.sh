@@ -44,15 +44,17 @@ for _ in 1 2 3; do
   start "$n"
   await is_healthy "$n"
 done
+end_tpcc "$writers"
+judge_tpcc run $((3 * clients))
+# This run ends with the cluster.
+begin_tpcc last 1 2 3
 note_moment 1
 await holds 1 "SELECT restorable_id >= ${moments[-1]%% *} FROM quorate.backups"
 sleep $((RANDOM % every))
 
 step "the cluster is destroyed"
 end=$EPOCHREALTIME
-end_tpcc "$writers"
 destroy
-judge_tpcc run $((3 * clients))
 "$quorate" backup verify "$store"
 "$quorate" backup list "$store"
 
