@@ -10,6 +10,7 @@ pub use raft::eraftpb::{Entry, HardState};
 
 mod block_cache;
 mod check;
+mod checksums;
 mod disk;
 mod file;
 mod memory;

@@ -164,6 +164,16 @@ fn purge_bounds_the_files_and_keeps_what_is_live() {
     assert_eq!((log.hard_state(R2).unwrap(), log.granted().unwrap()), (Some(state), 7));
 }
 
+/// A checksum over each claimed batch would read a terabyte.
+#[test]
+fn stale_bytes_that_look_like_many_long_batches_are_a_torn_tail() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = three_batches(dir.path());
+    let header = [4u64 << 20 << 8, 16].map(u64::to_be_bytes).concat();
+    fs::write(&file, [fs::read(&file).unwrap(), header.repeat(1 << 19)].concat()).unwrap();
+    assert_eq!(all(&disk(dir.path()), R1), "1/1 1/2 1/3");
+}
+
 /// A closed log with three batches of one entry, and its only file.
 fn three_batches(dir: &Path) -> PathBuf {
     let log = disk(dir);

@@ -16,10 +16,12 @@
 //! moved, and until then the entries also remain in their original files. So there an intact batch after a broken one
 //! proves nothing; the file `rewritten` says how far the queue was durable after the last purge ([`Rewritten`]).
 
+use super::checksums::Checksums;
 use crate::Error;
 use crate::directory::{read_checked, write_checked};
 use std::fs::File;
 use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 const MAGIC: &[u8] = b"RAFT-LOG-FILE-HEADER-9986AB3E47F320B394C8E84916EB0ED5";
@@ -166,9 +168,10 @@ fn broken_before_end(bytes: &[u8], number: u64) -> Option<usize> {
     let whole = start.map_or(0, |start| whole_until(bytes, start, own));
     // With a damaged version field it is unknown which signature is right.
     let nothing_read = start == Some(whole);
-    let is_whole = |&at: &usize| {
-        batch_length(bytes, at, own).is_some() || nothing_read && batch_length(bytes, at, signature).is_some()
-    };
+    // The rows in a recycled file hold many numbers that look like the header of a long batch.
+    let checksums = Checksums::new(bytes);
+    let is_signed = |at, signature| batch_length(bytes, at, signature, |part| checksums.of(part)).is_some();
+    let is_whole = |&at: &usize| is_signed(at, own) || nothing_read && is_signed(at, signature);
     let later = (start.map_or(MAGIC.len(), |_| whole + 1)..bytes.len()).find(is_whole);
     later.map(|_| whole)
 }
@@ -189,14 +192,14 @@ fn first_batch(bytes: &[u8]) -> Option<usize> {
 /// The end of the run of intact batches that begins at `start`.
 fn whole_until(bytes: &[u8], start: usize, signature: u32) -> usize {
     let mut end = start;
-    while let Some(length) = batch_length(bytes, end, signature) {
+    while let Some(length) = batch_length(bytes, end, signature, |part| crc32fast::hash(&bytes[part])) {
         end += length;
     }
     end
 }
 
 /// The length of the batch at `at`, if an intact one is there.
-fn batch_length(bytes: &[u8], at: usize, signature: u32) -> Option<usize> {
+fn batch_length(bytes: &[u8], at: usize, signature: u32, checksum: impl Fn(Range<usize>) -> u32) -> Option<usize> {
     let rest = bytes.get(at..)?;
     let length_and_kind = u64::from_be_bytes(*rest.first_chunk::<8>()?);
     let length = usize::try_from(length_and_kind >> 8).ok()?;
@@ -205,14 +208,10 @@ fn batch_length(bytes: &[u8], at: usize, signature: u32) -> Option<usize> {
     }
     let items_at = u64::from_be_bytes(*rest.get(8..)?.first_chunk::<8>()?);
     let items_at = usize::try_from(items_at).ok().filter(|at| (BATCH_HEADER..length).contains(at))?;
-    let items = checksum_holds(&rest[items_at..length], signature);
-    let entries = items_at == BATCH_HEADER || checksum_holds(&rest[BATCH_HEADER..items_at], 0);
-    (items && entries).then_some(length)
-}
-
-fn checksum_holds(block: &[u8], signature: u32) -> bool {
-    let Some((content, checksum)) = block.split_last_chunk::<CHECKSUM>() else {
-        return false;
+    let holds = |start: usize, end: usize, signature: u32| {
+        let stored = rest[start..end].last_chunk::<CHECKSUM>().map(|stored| u32::from_le_bytes(*stored));
+        stored.is_some_and(|stored| checksum(at + start..at + end - CHECKSUM) == stored ^ signature)
     };
-    crc32fast::hash(content) == u32::from_le_bytes(*checksum) ^ signature
+    (holds(items_at, length, signature) && (items_at == BATCH_HEADER || holds(BATCH_HEADER, items_at, 0)))
+        .then_some(length)
 }
