@@ -1,4 +1,5 @@
-//! What `quorate.drain_node` reports when its request or the answer is lost. Node 1 asks node 3.
+//! Tests of `quorate.drain_node` on a faulty network: it may report success only if the drained node has answered.
+//! In each, node 1 asks node 3 to drain.
 
 use quorate::Node;
 use quorate_tests::simulation::{Plan, World};
