@@ -109,3 +109,247 @@ id | load  [23, 23]
 3 | 30
 \N | 90
 SELECT 5
+
+-- The outer columns that a WITH query reads count as read where the query is named. They must be grouped.
+
+CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false); CREATE TABLE crew (id int PRIMARY KEY, name text, nick text COLLATE ci, age int); INSERT INTO crew VALUES (1, 'Ada', 'ace', 30), (2, 'Bo', 'ACE', 40), (3, 'Cy', 'cub', 30)
+----
+CREATE COLLATION
+CREATE TABLE
+INSERT 0 3
+
+SELECT sum(1), (WITH w AS (SELECT c.name) SELECT * FROM w) FROM crew c
+----
+ERROR 42803: subquery uses ungrouped column "c.name" from outer query
+POSITION: 35
+
+SELECT age FROM crew c GROUP BY age HAVING EXISTS (WITH w AS (SELECT c.name), v AS (SELECT * FROM w) SELECT * FROM v)
+----
+ERROR 42803: subquery uses ungrouped column "c.name" from outer query
+POSITION: 70
+
+SELECT age FROM crew c GROUP BY age ORDER BY (WITH RECURSIVE w (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM w WHERE n < c.id) SELECT max(n) FROM w)
+----
+ERROR 42803: subquery uses ungrouped column "c.id" from outer query
+POSITION: 121
+
+SELECT (WITH w AS (SELECT c.name) SELECT * FROM w) FROM crew c GROUP BY ROLLUP (id)
+----
+ERROR 42803: subquery uses ungrouped column "c.name" from outer query
+POSITION: 27
+
+SELECT (WITH w AS (SELECT sum(c.age)) SELECT * FROM w) FROM crew c GROUP BY 1
+----
+ERROR 42803: aggregate functions are not allowed in GROUP BY
+POSITION: 77
+
+-- Keys, and the columns that a primary key determines.
+
+SELECT id, (WITH w AS (SELECT c.name), v AS (SELECT * FROM w) SELECT x.name || y.name FROM v x, v y) FROM crew c GROUP BY id ORDER BY 1
+----
+id | ?column?
+1 | AdaAda
+2 | BoBo
+3 | CyCy
+SELECT 3
+
+SELECT (WITH w AS (SELECT c AS whole) SELECT whole::text FROM w) FROM crew c GROUP BY id ORDER BY 1
+----
+whole
+(1,Ada,ace,30)
+(2,Bo,ACE,40)
+(3,Cy,cub,30)
+SELECT 3
+
+SELECT (WITH w AS (SELECT c.age) SELECT * FROM w) AS got, count(*) FROM crew c GROUP BY ROLLUP (age) ORDER BY 1
+----
+got | count
+30 | 2
+40 | 1
+NULL | 3
+SELECT 3
+
+SELECT (WITH w AS (SELECT c.nick) SELECT lower(nick) FROM w), count(*) FROM crew c GROUP BY nick ORDER BY 2
+----
+lower | count
+cub | 1
+ace | 2
+SELECT 2
+
+SELECT (WITH w AS (SELECT c.nick), v AS MATERIALIZED (SELECT * FROM w) SELECT lower(x.nick || y.nick) FROM v x, v y), count(*) FROM crew c GROUP BY ROLLUP (nick) ORDER BY 2
+----
+lower | count
+cubcub | 1
+aceace | 2
+NULL | 3
+SELECT 3
+
+SELECT (WITH w AS (SELECT id) SELECT * FROM w) AS got FROM crew a JOIN crew b USING (id) GROUP BY a.id ORDER BY 1
+----
+got
+1
+2
+3
+SELECT 3
+
+SELECT (WITH w AS (SELECT c.age) SELECT * FROM w) AS got FROM crew c GROUP BY 1 ORDER BY 1
+----
+got
+30
+40
+SELECT 2
+
+SELECT (WITH w AS (SELECT sum(c.age)) SELECT * FROM w) AS got FROM crew c
+----
+got
+100
+SELECT 1
+
+-- They decide the level of an aggregate if the WITH query is a part of its argument.
+
+SELECT sum((WITH w AS (SELECT sum(c.age)) SELECT * FROM w)) FROM crew c
+----
+ERROR 42803: aggregate function calls cannot be nested
+POSITION: 8
+
+SELECT (SELECT sum((WITH w AS (SELECT c.age), v AS (SELECT * FROM w) SELECT * FROM v))) FROM crew c
+----
+sum
+100
+SELECT 1
+
+SELECT (SELECT sum(c.age + (WITH w AS (SELECT d.age) SELECT * FROM w)) FROM crew d) FROM crew c ORDER BY 1
+----
+sum
+190
+190
+220
+SELECT 3
+
+SELECT (WITH w AS (SELECT c.age) SELECT sum((SELECT * FROM w))) FROM crew c ORDER BY 1
+----
+sum
+30
+30
+40
+SELECT 3
+
+SELECT (WITH w AS (SELECT c.age) SELECT sum((WITH v AS (SELECT * FROM w) SELECT * FROM v))) FROM crew c ORDER BY 1
+----
+sum
+30
+30
+40
+SELECT 3
+
+SELECT (SELECT (WITH w AS (SELECT d.age) SELECT sum(c.id + (SELECT * FROM w))) FROM crew d LIMIT 1) FROM crew c
+----
+ERROR 0A000: outer-level aggregate cannot use a nested CTE
+POSITION: 49
+HINT: Move the WITH query into the aggregate's argument.
+
+SELECT (WITH w AS (SELECT max(c.age)) SELECT sum((SELECT * FROM w))) FROM crew c
+----
+sum
+40
+SELECT 1
+
+SELECT (WITH w AS (SELECT max(c.age)) SELECT sum(c.id + (SELECT * FROM w))) FROM crew c
+----
+ERROR 0A000: outer-level aggregate cannot use a nested CTE
+POSITION: 46
+HINT: Move the WITH query into the aggregate's argument.
+
+SELECT array_agg(id ORDER BY (WITH w AS (SELECT -c.id) SELECT * FROM w)) FROM crew c
+----
+array_agg
+{3,2,1}
+SELECT 1
+
+SELECT array_agg(DISTINCT (WITH w AS (SELECT c.age) SELECT * FROM w)) FROM crew c
+----
+array_agg
+{30,40}
+SELECT 1
+
+-- Frames and joins.
+
+SELECT count(*) OVER (ROWS (WITH w AS (SELECT c.id) SELECT * FROM w) PRECEDING) FROM crew c
+----
+ERROR 42P10: a frame offset must not contain variables
+POSITION: 29
+
+SELECT * FROM crew c RIGHT JOIN LATERAL (WITH w AS (SELECT c.id) SELECT * FROM w) l ON true
+----
+ERROR 42P10: invalid reference to FROM-clause entry
+POSITION: 42
+DETAIL: The combining JOIN type must be INNER or LEFT for a LATERAL reference.
+
+SELECT c.id, l.n FROM crew c, (crew d JOIN LATERAL (WITH w AS (SELECT c.age AS n) SELECT * FROM w) l ON d.id = 1) ORDER BY 1
+----
+id | n
+1 | 30
+2 | 40
+3 | 30
+SELECT 3
+
+SELECT c.id, g FROM crew c, abs((WITH w AS (SELECT c.age) SELECT * FROM w)) g ORDER BY 1
+----
+id | g
+1 | 30
+2 | 40
+3 | 30
+SELECT 3
+
+-- Changes of rows, views and inlined functions.
+
+UPDATE crew c SET age = (WITH w AS (SELECT c.age + 0) SELECT * FROM w) WHERE id = 1 RETURNING (WITH w AS (SELECT c.name) SELECT * FROM w) AS got
+----
+got
+Ada
+UPDATE 1
+
+UPDATE crew c SET age = c.age FROM crew d WHERE c.id = 1 AND d.id = 2 RETURNING (WITH w AS (SELECT d.name) SELECT * FROM w) AS got
+----
+got
+Bo
+UPDATE 1
+
+INSERT INTO crew AS c VALUES (4, 'Di') RETURNING (WITH w AS (SELECT c.name) SELECT * FROM w) AS got
+----
+got
+Di
+INSERT 0 1
+
+INSERT INTO crew AS c VALUES (4, 'Ed') ON CONFLICT (id) DO UPDATE SET name = (WITH w AS (SELECT c.name || excluded.name) SELECT * FROM w) RETURNING name
+----
+name
+DiEd
+INSERT 0 1
+
+DELETE FROM crew c WHERE id = 4 RETURNING (WITH w AS (SELECT c.name) SELECT * FROM w) AS got
+----
+got
+DiEd
+DELETE 1
+
+CREATE VIEW young AS SELECT id, name, (WITH w AS (SELECT c.age + 1) SELECT * FROM w) AS next FROM crew c WHERE (WITH w AS (SELECT c.age) SELECT * FROM w) < 35
+----
+CREATE VIEW
+
+UPDATE young SET name = name WHERE id < 3 RETURNING *
+----
+id | name | next
+1 | Ada | 31
+UPDATE 1
+
+CREATE FUNCTION aged(int) RETURNS TABLE (id int, name text) STABLE LANGUAGE sql AS 'SELECT id, name FROM crew c WHERE (WITH w AS (SELECT c.id * 10) SELECT * FROM w) > $1'
+----
+CREATE FUNCTION
+
+SELECT * FROM aged(15) ORDER BY 1
+----
+id | name
+2 | Bo
+3 | Cy
+SELECT 2

@@ -284,7 +284,7 @@ impl Planner {
             }
             Rel::OuterValues { columns, rows } => self.filter(leaf(NodeKind::OuterValues, &columns, rows), conjuncts),
             Rel::Virtual { table, columns } => self.virtual_scan(table, &columns, conjuncts, want),
-            Rel::Cte { index, name, columns } => {
+            Rel::Cte { index, name, columns, outer: _ } => {
                 let built = self.cte(index, name, columns)?;
                 self.filter(built, conjuncts)
             }

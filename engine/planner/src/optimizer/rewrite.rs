@@ -52,7 +52,7 @@ impl Planner {
 
     fn rewritten_top(&mut self, rel: Rel) -> Rel {
         let rel = match rel {
-            Rel::Cte { index, name, columns } => return self.inlined(index, name, columns),
+            Rel::Cte { index, name, columns, outer } => return self.inlined(index, name, columns, &outer),
             Rel::Filter { input, predicate } => {
                 let input = self.rewritten(*input);
                 let mut predicate = self.rewritten_expr(predicate);
@@ -99,6 +99,8 @@ impl Planner {
                 groups.iter_mut().for_each(|(_, expr)| self.replace_expr(expr));
                 for (_, call) in aggregates {
                     call.args.iter_mut().chain(&mut call.filter).for_each(|expr| self.replace_expr(expr));
+                    let keys = call.order_by.iter_mut().filter(|key| has_subquery(&key.expr));
+                    keys.for_each(|key| self.replace_expr(&mut key.expr));
                 }
             }
             Rel::Join { left, right, on, lateral, .. } => {
@@ -215,7 +217,9 @@ impl Planner {
     }
 
     /// Inlines a WITH query that is used once.
-    fn inlined(&mut self, index: usize, name: String, columns: Vec<Col>) -> Rel {
+    fn inlined(&mut self, index: usize, name: String, columns: Vec<Col>, outer: &[(ColId, Col)]) -> Rel {
+        let ids: BTreeMap<ColId, ColId> =
+            outer.iter().filter(|(id, col)| *id != col.id).map(|(id, col)| (*id, col.id)).collect();
         let once = self.cte_uses.get(index) == Some(&1);
         let may_move =
             |query: &Option<Query>| self.options.optimizer && !(self.is_repeated && query.iter().any(runs_once));
@@ -223,7 +227,7 @@ impl Planner {
             Some(query) if once && (may_move(query) || is_correlated(query)) => query.take(),
             _ => None,
         };
-        let Some(query) = taken else {
+        let Some(mut query) = taken else {
             // The query is materialized, so it is rewritten in place, at its first use.
             if self.cte_rewritten.insert(index)
                 && let Some(mut query) = self.cte_queries.get_mut(index).and_then(Option::take)
@@ -231,23 +235,27 @@ impl Planner {
                 query.rel = self.rewritten(query.rel);
                 self.cte_queries[index] = Some(query);
             }
-            return match self.correlated_copy(index) {
+            return match self.correlated_copy(index, ids) {
                 Some(copy) => renamed(copy, columns),
-                None => Rel::Cte { index, name, columns },
+                None => Rel::Cte { index, name, columns, outer: Vec::new() },
             };
         };
+        if !ids.is_empty() {
+            query.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
+        }
         renamed(Query { rel: self.rewritten(query.rel), columns: query.columns }, columns)
     }
 
     /// A copy with new columns of a WITH query that reads rows outside: its rows cannot be kept for the whole statement.
-    fn correlated_copy(&mut self, index: usize) -> Option<Query> {
+    /// `ids` has the columns outside that the reference knows by other ids than the query.
+    fn correlated_copy(&mut self, index: usize, mut ids: BTreeMap<ColId, ColId>) -> Option<Query> {
         let query = self.cte_queries.get(index).filter(|query| is_correlated(query))?.as_ref()?;
         if query.rel.is_volatile() || self.next_col > MOST_COLUMNS {
             return None;
         }
         let mut copy = query.clone();
         let made = copy.rel.made_with_subqueries();
-        let ids: BTreeMap<ColId, ColId> = made.into_iter().map(|id| (id, self.new_col())).collect();
+        ids.extend(made.into_iter().map(|id| (id, self.new_col())));
         copy.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
         Some(copy)
     }

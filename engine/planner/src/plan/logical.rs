@@ -13,7 +13,7 @@ use crate::catalog::{Table, VirtualTable};
 use crate::plan::{AggregateCall, CompareOp, Expr, JoinKind, Lock, SetOperation, SortKey, TableFunction, Window};
 use quorate_types::Type;
 use quorate_types::stack::descend;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Names a value within a statement, in the `slot` of `Expr::Column`.
@@ -62,6 +62,9 @@ pub enum Rel {
         name: String,
         /// Ids of this reference's columns.
         columns: Vec<Col>,
+        /// The columns that the query reads from outside: the id in the query, and the column that it means here. They
+        /// count as read by the reference, so no walk needs to follow `index` to find or to renumber them.
+        outer: Vec<(ColId, Col)>,
     },
     /// A set-returning function.
     Function {
@@ -237,8 +240,9 @@ impl Rel {
     /// Visits the expressions of this relation itself, not of its inputs.
     pub fn own_exprs(&self, visit: &mut dyn FnMut(&Expr)) {
         match self {
-            Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::SetOp { .. } | Rel::Recursive { .. } => {}
+            Rel::Table { .. } | Rel::Virtual { .. } | Rel::SetOp { .. } | Rel::Recursive { .. } => {}
             Rel::OuterValues { .. } => {}
+            Rel::Cte { outer, .. } => outer.iter().for_each(|(_, col)| visit(&col.expr())),
             Rel::WorkTable { work, .. } => visit(&work.expr()),
             Rel::Function { args, .. } => args.iter().for_each(visit),
             Rel::Values { rows, .. } => rows.iter().flatten().for_each(visit),
@@ -323,12 +327,14 @@ impl Rel {
         match self {
             Rel::Table { columns, .. }
             | Rel::Virtual { columns, .. }
-            | Rel::Cte { columns, .. }
             | Rel::OuterValues { columns, .. }
             | Rel::Function { columns, .. }
             | Rel::Values { columns, .. }
             | Rel::Window { columns, .. }
             | Rel::Distinct { columns, .. } => columns.iter_mut().for_each(col),
+            Rel::Cte { columns, outer, .. } => {
+                columns.iter_mut().chain(outer.iter_mut().map(|it| &mut it.1)).for_each(col)
+            }
             Rel::Extend { columns, .. } => columns.iter_mut().for_each(|(made, _)| col(made)),
             Rel::ExtendSet { functions, .. } => functions.iter_mut().for_each(|(made, _, _)| col(made)),
             Rel::Aggregate { groups, aggregates, .. } => {
@@ -471,6 +477,15 @@ impl Query {
         let made = self.rel.made();
         free.retain(|id| !made.contains(id));
         free
+    }
+
+    /// The columns that the query's expressions read from outside, with their types.
+    pub fn outer_columns(&self) -> Vec<Col> {
+        let mut types = BTreeMap::new();
+        typed_columns(&self.rel, &self.rel.made(), &mut |id, ty| {
+            types.entry(id).or_insert_with(|| ty.clone());
+        });
+        types.into_iter().map(|(id, ty)| Col { id, ty }).collect()
     }
 }
 

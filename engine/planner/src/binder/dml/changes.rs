@@ -83,7 +83,8 @@ impl Binder<'_> {
         self.cte_queries
             .push(Query { rel: Rel::Values { rows: Vec::new(), columns: Vec::new() }, columns: Vec::new() });
         self.changes.bound.push((index, change));
-        let rel = Rel::Cte { index, name: format!("change {}", index + 1), columns: columns.clone() };
+        let rel =
+            Rel::Cte { index, name: format!("change {}", index + 1), columns: columns.clone(), outer: Vec::new() };
         self.extend_query(Query { rel, columns }, exprs)
     }
 

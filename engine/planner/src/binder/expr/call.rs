@@ -291,10 +291,22 @@ impl Binder<'_> {
     fn home_of(&self, call: &AggregateCall, span: Span) -> Result<usize> {
         let mut read = Vec::new();
         let parts = call.args.iter().chain(&call.filter).chain(call.order_by.iter().map(|key| &key.expr));
-        parts.for_each(|part| columns_in(part, &mut |id, _| read.push(id)));
-        let home = read.iter().filter_map(|id| self.levels.iter().rposition(|level| level.makes(*id))).max();
-        let home = home.unwrap_or(self.levels.len().saturating_sub(1));
+        parts.clone().for_each(|part| columns_in(part, &mut |id, _| read.push(id)));
+        // The columns that are read only by a WITH query from around the call do not decide.
+        let mut indirect = Vec::new();
+        if !self.ctes.is_empty() {
+            let written = self.columns_written_in(parts);
+            (read, indirect) = read.into_iter().partition(|id| written.contains(id));
+        }
+        let level_of = |id: &usize| self.levels.iter().rposition(|level| level.makes(*id));
+        let home = read.iter().filter_map(level_of).max().unwrap_or(self.levels.len().saturating_sub(1));
         let Some(level) = self.levels.get(home) else { return Ok(home) };
+        if indirect.iter().any(|id| level_of(id) > Some(home) || level.aggregates_hold(*id)) {
+            let message = "outer-level aggregate cannot use a nested CTE";
+            return Err(
+                self.at(Error::unsupported(message, "Move the WITH query into the aggregate's argument."), span)
+            );
+        }
         if read.iter().any(|id| level.aggregates_hold(*id)) {
             return self.fail(SqlState::GROUPING_ERROR, "aggregate function calls cannot be nested".into(), span);
         }

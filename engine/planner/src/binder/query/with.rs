@@ -8,11 +8,13 @@ use super::refuse::Alias;
 use crate::binder::Binder;
 use crate::binder::dml::changes::data_changing;
 use crate::binder::scope::ScopeColumn;
-use crate::plan::logical::{Col, Query, Rel};
+use crate::plan::Expr;
+use crate::plan::logical::{Col, ColId, Query, Rel, SubqueryKind, subqueries_of};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, meter};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
 
 /// A WITH query in scope.
 #[derive(Clone, Debug)]
@@ -25,8 +27,8 @@ pub(in crate::binder) struct CteName {
 /// The meaning of a WITH query's name at the point that is being bound.
 #[derive(Clone, Debug)]
 pub(super) enum Meaning {
-    /// The query with this index among those of the statement.
-    Query(usize),
+    /// The query with this index among those of the statement, and the columns that it reads from outside.
+    Query(usize, Vec<Col>),
     /// A change of rows without RETURNING.
     NoRows,
     /// A query of WITH RECURSIVE that is not bound yet.
@@ -74,7 +76,7 @@ impl Binder<'_> {
 
     fn cte_definitions<'c>(&self, ctes: &'c [ast::Cte]) -> Result<Vec<Definition<'c>>> {
         let mut definitions: Vec<Definition<'c>> = Vec::with_capacity(ctes.len());
-        let mut names = std::collections::BTreeSet::new();
+        let mut names = BTreeSet::new();
         for ast::Cte { alias, query, from, materialized, closing_paren_token: _ } in ctes {
             let alias = self.alias(alias)?;
             self.refuse_types(&alias)?;
@@ -100,7 +102,7 @@ impl Binder<'_> {
         let mut pending: Vec<usize> = own.clone().rev().collect();
         while let Some(place) = pending.pop() {
             meter::spend(own.len() / 16)?;
-            if matches!(self.ctes[place].meaning, Meaning::Query(_)) {
+            if matches!(self.ctes[place].meaning, Meaning::Query(..)) {
                 continue;
             }
             let (definition, levels, queries) =
@@ -134,8 +136,8 @@ impl Binder<'_> {
         if definition.is_materialized || query.rel.is_volatile() {
             query.rel = Rel::fence(query.rel);
         }
+        let meaning = Meaning::Query(self.cte_queries.len(), query.outer_columns());
         self.cte_queries.push(query);
-        let meaning = Meaning::Query(self.cte_queries.len() - 1);
         Ok(CteName { name: definition.alias.name.clone(), meaning, columns })
     }
 
@@ -169,7 +171,11 @@ impl Binder<'_> {
         }
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let rel = match meaning {
-            Meaning::Query(index) => Rel::Cte { index, name: name.clone(), columns: cols },
+            Meaning::Query(index, outer) => {
+                meter::keep(2 * outer.len() * size_of::<(ColId, Col)>());
+                let outer = outer.into_iter().map(|col| (col.id, col)).collect();
+                Rel::Cte { index, name: name.clone(), columns: cols, outer }
+            }
             Meaning::WorkTable(work, references) => {
                 self.ctes[place].meaning = Meaning::WorkTable(work.clone(), references + 1);
                 Rel::WorkTable { name: name.clone(), work, columns: cols }
@@ -188,5 +194,57 @@ impl Binder<'_> {
             }
         };
         Ok(Some((rel, self.aliased(None, &name, columns, alias)?)))
+    }
+
+    /// The columns that the text of expressions names: also in the WITH queries that they define, but not in those that
+    /// are in scope around them.
+    pub(in crate::binder) fn columns_written_in<'e>(&self, exprs: impl Iterator<Item = &'e Expr>) -> BTreeSet<ColId> {
+        let mut written = Written::default();
+        exprs.for_each(|expr| written.add_expr(expr));
+        if written.ctes.is_empty() {
+            return written.columns;
+        }
+        meter::step(self.ctes.len() / 4);
+        let in_scope = |cte: &CteName| if let Meaning::Query(index, _) = cte.meaning { Some(index) } else { None };
+        let last_around = self.ctes.iter().filter_map(in_scope).max();
+        // A query reads only earlier ones, so each is visited once.
+        while let Some(index) = written.ctes.pop_last().filter(|index| Some(*index) > last_around) {
+            written.add_rel(&self.cte_queries[index].rel);
+        }
+        written.columns
+    }
+}
+
+/// The columns and the correlated WITH queries that a text names.
+#[derive(Default)]
+struct Written {
+    columns: BTreeSet<ColId>,
+    ctes: BTreeSet<usize>,
+}
+
+impl Written {
+    fn add_expr(&mut self, expr: &Expr) {
+        self.add_columns(expr);
+        subqueries_of(expr, &mut |subquery| self.add_rel(&subquery.query.rel));
+    }
+
+    fn add_rel(&mut self, rel: &Rel) {
+        rel.walk(&mut |rel| match rel {
+            Rel::Cte { index, outer, .. } => self.ctes.extend((!outer.is_empty()).then_some(*index)),
+            other => other.own_exprs(&mut |expr| self.add_columns(expr)),
+        });
+    }
+
+    /// Adds the columns of an expression, but not those in the queries of its subqueries.
+    fn add_columns(&mut self, expr: &Expr) {
+        expr.walk(&mut |part| match part {
+            Expr::Column { slot, .. } => {
+                self.columns.insert(*slot);
+            }
+            Expr::Subquery(subquery) if let SubqueryKind::Quantified { left, .. } = &subquery.kind => {
+                left.iter().for_each(|left| self.add_columns(left));
+            }
+            _ => {}
+        });
     }
 }
