@@ -488,6 +488,46 @@ NOTICE: index as tenant
 SET
 ANALYZE
 
+-- RESTART IDENTITY needs the owner of each sequence, also of a table that CASCADE reaches.
+RESET ROLE; CREATE TABLE t.queue (id int PRIMARY KEY); CREATE TABLE t.ticket (id serial, queue int REFERENCES t.queue);
+GRANT ALL ON t.queue, t.ticket, t.ticket_id_seq TO guest; INSERT INTO t.ticket DEFAULT VALUES; SET ROLE guest
+----
+RESET
+CREATE TABLE
+CREATE TABLE
+GRANT
+INSERT 0 1
+SET
+
+TRUNCATE t.ticket RESTART IDENTITY
+----
+ERROR 42501: must be owner of sequence ticket_id_seq
+
+SET LOCAL client_min_messages = warning; TRUNCATE t.queue RESTART IDENTITY CASCADE
+----
+SET
+ERROR 42501: must be owner of sequence ticket_id_seq
+
+TRUNCATE t.ticket; INSERT INTO t.ticket DEFAULT VALUES RETURNING id
+----
+TRUNCATE TABLE
+id
+2
+INSERT 0 1
+
+RESET ROLE; ALTER TABLE t.ticket OWNER TO tenant; SET ROLE tenant;
+TRUNCATE t.ticket RESTART IDENTITY; INSERT INTO t.ticket DEFAULT VALUES RETURNING id; RESET ROLE; DROP TABLE t.ticket, t.queue
+----
+RESET
+ALTER TABLE
+SET
+TRUNCATE TABLE
+id
+1
+INSERT 0 1
+RESET
+DROP TABLE
+
 -- The feed and UNDROP read stored values.
 -- Quorate only from here on: The rest is about the feed of changes, UNDO, UNDROP, CHECK and RESTORE.
 SELECT count(*) > 0 FROM quorate.changes(NULL, NULL, 't.item'::regclass)

@@ -5,7 +5,7 @@ use super::{build, object};
 use crate::eval::Notice;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Sequence, Table, TableId};
-use quorate_planner::plan::needs::denied_object;
+use quorate_planner::plan::needs::{denied_object, denied_owner};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -48,6 +48,10 @@ pub async fn truncate(
         if restart_identity {
             let sequences: Vec<Arc<Sequence>> = writer.view.sequences_owned_by(id.0).cloned().collect();
             for sequence in sequences {
+                // The right to empty a table does not cover its sequences, from which other tables may draw too.
+                if !writer.actor().owns(&writer.view, ObjectClass::Sequence, sequence.id.0) {
+                    return denied_owner(&writer.view, ObjectClass::Sequence, sequence.id.0);
+                }
                 object::restart_sequence(writer, &sequence).await?;
             }
         }
