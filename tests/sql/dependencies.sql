@@ -101,3 +101,28 @@ SELECT name, abbrev, utc_offset, is_dst FROM pg_timezone_names WHERE name = 'Asi
 name | abbrev | utc_offset | is_dst
 Asia/Tokyo | JST | 09:00:00 | f
 SELECT 1
+
+-- A foreign key needs the last unique index over its parent's columns.
+CREATE TABLE twice (id int PRIMARY KEY, up int REFERENCES twice (id)); CREATE UNIQUE INDEX twice_again ON twice (id)
+----
+CREATE TABLE
+CREATE INDEX
+
+-- differs: PostgreSQL ties a foreign key to the index that served it first.
+ALTER TABLE twice DROP CONSTRAINT twice_pkey
+----
+ALTER TABLE
+---- PostgreSQL
+ERROR 2BP01
+
+-- Quorate only from here on: PostgreSQL still has the primary key.
+INSERT INTO twice VALUES (1, 2)
+----
+ERROR 23503: insert or update on table "twice" violates foreign key constraint "twice_up_fkey"
+DETAIL: Key (up)=(2) is not present in table "twice".
+
+DROP INDEX twice_again
+----
+ERROR 2BP01: cannot drop index twice_again because other objects depend on it
+DETAIL: constraint twice_up_fkey on table twice depends on index twice_again
+HINT: Use DROP ... CASCADE to drop the dependent objects too.
