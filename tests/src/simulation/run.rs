@@ -25,6 +25,10 @@ use std::time::Duration;
 const PATIENCE: Duration = Duration::from_secs(300);
 /// Virtual time that a healed cluster may take to come to rest.
 const REST: Duration = Duration::from_secs(120);
+/// Virtual time after which the cluster is healed even if a fault has not ended.
+const HEALING: Duration = Duration::from_secs(600);
+/// Virtual time of a whole run, which is far above the sum of its steps' limits.
+const LONGEST: Duration = Duration::from_secs(3_600);
 /// Splits of one storm.
 const STORM: usize = 12;
 /// Sessions of one run.
@@ -142,7 +146,8 @@ async fn drive(plan: &Plan) -> (Report, Option<Wreck>) {
     let workload = workload::named(plan.workload);
     match tokio::time::timeout(PATIENCE, workload.set_up(target.as_ref())).await {
         Ok(Ok(())) => {
-            if let Err(why) = play(plan, &world, &target, &workload, &mut report).await {
+            let played = tokio::time::timeout(LONGEST, play(plan, &world, &target, &workload, &mut report)).await;
+            if let Err(why) = played.unwrap_or_else(|_| Err("the run does not end".to_owned())) {
                 wreck = majority::examine(&world, why).await.map_err(|why| report.violations.push(why)).ok();
             }
         }
@@ -197,15 +202,17 @@ async fn play(
             faults.spawn(look_back(workload.clone(), target.clone(), *fault));
         }
     }
-    report.violations.extend(panics(&mut faults).await);
+    // A split is a client's statement, and may wait for a node that only the healing starts.
+    drop(tokio::time::timeout(HEALING, join(&mut faults, &mut report.violations)).await);
     for restart in restarts {
         report.violations.extend(restart.await.unwrap_or_else(|error| vec![format!("a restart panicked: {error}")]));
     }
     heal(world).await;
     super::forgetting::rejoined(world, REST).await?;
-    let ended = tokio::time::timeout(PATIENCE, panics(&mut playing)).await;
-    let late = |_| format!("clients still wait {} s after all faults were over", PATIENCE.as_secs());
-    report.violations.extend(ended.map_err(late)?);
+    for (who, tasks) in [("clients", &mut playing), ("faults", &mut faults)] {
+        let ended = tokio::time::timeout(PATIENCE, join(tasks, &mut report.violations)).await;
+        ended.map_err(|_| format!("{who} still wait {} s after the healing", PATIENCE.as_secs()))?;
+    }
     let ended = tokio::time::timeout(PATIENCE, workload.wind_up(target.as_ref())).await;
     let ended = ended.map_err(|_| "what clients left open waits for ever")?;
     ended.map_err(|error| format!("what clients left open was not ended: {error}"))?;
@@ -261,13 +268,11 @@ async fn look_back(workload: Arc<dyn workload::Workload>, target: Arc<dyn Target
     }
 }
 
-/// Waits for all tasks; which of them panicked.
-async fn panics(tasks: &mut tokio::task::JoinSet<()>) -> Vec<String> {
-    let mut found = Vec::new();
+/// Waits for all tasks. A panic of one is a violation.
+async fn join(tasks: &mut tokio::task::JoinSet<()>, violations: &mut Vec<String>) {
     while let Some(ended) = tasks.join_next().await {
-        found.extend(ended.err().map(|error| format!("a task of the run panicked: {error}")));
+        violations.extend(ended.err().map(|error| format!("a task of the run panicked: {error}")));
     }
-    found
 }
 
 /// Ends all faults of links and disks, and starts every node.
