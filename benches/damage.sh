@@ -21,6 +21,7 @@ if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet; fi
 quorate=${QUORATE:-$PWD/target/release/quorate}
 dir=$(mktemp -d "${TMPDIR:-/var/tmp}/damage.XXXXXX")
 trap 'jobs -p | xargs -r kill; wait; rm -rf "$dir"' EXIT
+. benches/panics.sh
 export PGSSLMODE=disable
 
 sql() { psql -qAt -v ON_ERROR_STOP=1 "postgres://root@127.0.0.1:$((port + ${2:-1}))/postgres" -c "$1"; }
@@ -83,4 +84,4 @@ wait "$reader"
 sql "select message from quorate.events where kind in ('damage', 'replica') order by time"
 echo "reads meanwhile: $(wc -l <"$dir/answers"), wrong or failed: $(grep -cvx 100 "$dir/answers" || true)"
 "$quorate" check "$dir/n1"
-! grep -vx 100 "$dir/answers"
+if has_panicked "$dir" || grep -vx 100 "$dir/answers"; then exit 1; fi

@@ -9,6 +9,7 @@ port=${PORT:-7600}
 dir=$(mktemp -d "${TMPDIR:-/var/tmp}/cluster.XXXXXX")
 pids=()
 export PGSSLMODE=disable
+. benches/panics.sh
 
 stop_all() {
   for pid in $(jobs -p); do { kill -KILL "$pid" && wait "$pid"; } || true; done
@@ -17,7 +18,8 @@ stop_all() {
 finish() {
   local status=$?
   stop_all
-  if [ "$status" = 0 ]; then rm -rf "$dir"; else echo "failed; the logs are in $dir" >&2; fi
+  if has_panicked "$dir"; then status=1; fi
+  if [ "$status" = 0 ]; then rm -rf "$dir"; else echo "failed; the logs are in $dir" >&2 && exit "$status"; fi
 }
 trap finish EXIT
 

@@ -15,6 +15,7 @@ pids=()
 ports=${PORT:-7500}
 # Quorate always offers TLS, which libpq takes if it can.
 export PGSSLMODE=disable
+. benches/panics.sh
 
 as_postgres() { su postgres -c "$*"; }
 stop_all() {
@@ -29,8 +30,16 @@ stop_all() {
 end_round() {
   for pid in "${pids[@]}"; do kill -0 "$pid" || { tail "$dir"/*.log >&2 && exit 1; }; done
   stop_all
+  if has_panicked "$dir"; then exit 1; fi
 }
-trap 'stop_all; rm -rf "$dir"' EXIT
+finish() {
+  local status=$?
+  stop_all
+  if has_panicked "$dir"; then status=1; fi
+  rm -rf "$dir"
+  exit "$status"
+}
+trap finish EXIT
 
 pg_settings() {
   printf "listen_addresses='127.0.0.1'\nport=%s\nunix_socket_directories='%s'\nshared_buffers=1GB\nfsync=on\n" "$1" "$dir"

@@ -24,6 +24,8 @@ mkdir -p "$cache"
 export PGHOST=127.0.0.1 PGSSLMODE=disable PGTZ=UTC PYTHONPYCACHEPREFIX=$cache/bytecode DO_NOT_TRACK=1
 
 others=()
+# shellcheck source=benches/panics.sh
+. "$top/benches/panics.sh"
 
 as_postgres() { (cd / && su postgres -c "$*"); }
 
@@ -32,7 +34,8 @@ finish() {
   for other in "${others[@]}"; do kill "$other" 2>/dev/null && wait "$other"; done || true
   if [ -n "${node:-}" ]; then kill "$node" && wait "$node"; fi || true
   if [ -f "$work/pg/postmaster.pid" ]; then as_postgres "$pg/pg_ctl -D $work/pg -m immediate stop" >/dev/null; fi
-  if [ "$status" = 0 ]; then rm -rf "$work"; else echo "failed; the logs are in $work" >&2; fi
+  if has_panicked "$work"; then status=1; fi
+  if [ "$status" = 0 ]; then rm -rf "$work"; else echo "failed; the logs are in $work" >&2 && exit "$status"; fi
 }
 trap finish EXIT
 
