@@ -1,5 +1,5 @@
 #!/bin/bash
-# TPC-C on three nodes with a continuous backup, while each node is killed once. Then the cluster is destroyed, and five moments
+# TPC-C on three nodes with a continuous backup, whose node is killed three times. Then the cluster is destroyed, and five moments
 # are restored into one node, and the newest state into three. Passes if all twelve conditions hold each time, each moment has
 # the sums that the cluster had then, and no more than the pause of the backup and two seconds are lost.
 #

@@ -26,7 +26,7 @@ second=$!
 
 step "a fourth joins and gets its share"
 join 4 2
-await holds 1 'SELECT min(size_mb) > 0.7 * avg(size_mb) FROM quorate.nodes'
+await holds 1 "SELECT min(size_mb) > 0.7 * avg(size_mb) AND (SELECT bool_and(learners = '{}') FROM quorate.ranges) FROM quorate.nodes"
 
 step "node 3 is killed, and a fifth replaces it"
 crash 3

@@ -54,7 +54,11 @@ def main(postgres_report: str, quorate_report: str, known_path: str) -> int:
         print(f"FAILS  {name}  {' '.join(fault.split())[:200]}")
     passed, listed = len(wanted) - len(failed), len(failed) - len(unexplained)
     print(f"{len(wanted)} tests pass on PostgreSQL; on Quorate {passed} of them pass, {listed} are listed, {len(unexplained)} fail")
-    return int(bool(unexplained) or is_stale or not wanted)
+    # A reference run that broke off, or failed widely, would excuse the tests that it lacks.
+    is_short = len(wanted) <= 0.9 * sum(not fault for fault in quorate.values())
+    if is_short:
+        print("too few tests pass on PostgreSQL for a comparison")
+    return int(bool(unexplained) or is_stale or is_short)
 
 
 if __name__ == "__main__":
