@@ -2,8 +2,8 @@
 //!
 //!     cargo bench -p quorate-bench --bench embedded [-- PAIRS]
 //!
-//! Both are durable (SQLite with WAL and `synchronous=FULL`), have 256 MiB of cache, and use the system's allocator. SQLite is the
-//! system's library (Debian: `libsqlite3-dev`). The files are in `TMPDIR`.
+//! Both are durable (SQLite with WAL and `synchronous=FULL`) and use the system's allocator. SQLite has 256 MiB of cache, and Quorate its
+//! default of 128 MiB. SQLite is the system's library (Debian: `libsqlite3-dev`). The files are in `TMPDIR`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
