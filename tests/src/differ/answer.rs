@@ -116,6 +116,16 @@ pub const EXPLAINED: &[Explanation] = &[
         },
     },
     Explanation {
+        name: "merged columns in subqueries",
+        why: "PostgreSQL takes a column of FULL JOIN ... USING for its two sides, and finds them ungrouped in a subquery",
+        fits: |left, right, sql, _| {
+            let refused = |message: &str| message.starts_with("subquery uses ungrouped column");
+            matches!(left, Answer::Failed { message, .. } if refused(message))
+                && right.state().is_none()
+                && sql.split(" FULL JOIN ").skip(1).any(|rest| rest.contains(" USING ("))
+        },
+    },
+    Explanation {
         name: "equal values",
         why: "of values that are equal and look different (1.0 and 1.00, 0 and -0), any may stand for its group",
         fits: |left, right, sql, kind| {
