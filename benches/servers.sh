@@ -30,7 +30,6 @@ stop_all() {
 end_round() {
   for pid in "${pids[@]}"; do kill -0 "$pid" || { tail "$dir"/*.log >&2 && exit 1; }; done
   stop_all
-  if has_panicked "$dir"; then exit 1; fi
 }
 finish() {
   local status=$?
@@ -72,6 +71,8 @@ server=$quorate nodes=q
 quorate_node() { # NUMBER [--join TOKEN]
   local n=$1
   shift
+  # A start overwrites the log of the one before.
+  if has_panicked "$dir"; then exit 1; fi
   # As much memory for what was read as PostgreSQL's shared_buffers above.
   "$server" start "$dir/$nodes$n" "${memory:---cache=1GiB}" --sql-addr "127.0.0.1:$((ports + n))" --node-addr "127.0.0.1:$((ports + 10 + n))" \
     "$@" >"$dir/$nodes$n.log" 2>&1 &
