@@ -515,10 +515,30 @@ id
 2
 INSERT 0 1
 
-RESET ROLE; ALTER TABLE t.ticket OWNER TO tenant; SET ROLE tenant;
+-- Only the owner of a table links a sequence to it.
+RESET ROLE; CREATE SEQUENCE t.stray; ALTER SEQUENCE t.stray OWNER TO guest; SET ROLE guest
+----
+RESET
+CREATE SEQUENCE
+ALTER SEQUENCE
+SET
+
+ALTER SEQUENCE t.stray OWNED BY t.ticket.id
+----
+ERROR 55000: sequence must have same owner as table it is linked to
+
+RESET ROLE; GRANT CREATE ON SCHEMA t TO guest; SET LOCAL ROLE guest; CREATE SEQUENCE t.linked OWNED BY t.ticket.id
+----
+RESET
+GRANT
+SET
+ERROR 55000: sequence must have same owner as table it is linked to
+
+RESET ROLE; DROP SEQUENCE t.stray; ALTER TABLE t.ticket OWNER TO tenant; SET ROLE tenant;
 TRUNCATE t.ticket RESTART IDENTITY; INSERT INTO t.ticket DEFAULT VALUES RETURNING id; RESET ROLE; DROP TABLE t.ticket, t.queue
 ----
 RESET
+DROP SEQUENCE
 ALTER TABLE
 SET
 TRUNCATE TABLE

@@ -112,6 +112,15 @@ pub async fn create_collation(writer: &mut Writer<'_, '_>, collation: &UserColla
     writer.put(Descriptor::Collation(UserCollation { id, schema, ..collation.clone() })).await
 }
 
+/// A sequence that is linked to a table is taken for its column's own, so only the table's owner may link one.
+fn check_link(writer: &Writer<'_, '_>, owned_by: Option<(TableId, ColumnId)>) -> Result<()> {
+    if owned_by.is_none_or(|(table, _)| writer.actor().owns(&writer.view, ObjectClass::Table, table.0)) {
+        return Ok(());
+    }
+    let message = "sequence must have same owner as table it is linked to";
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
+}
+
 /// CREATE SEQUENCE.
 pub async fn create_sequence(
     writer: &mut Writer<'_, '_>,
@@ -120,6 +129,7 @@ pub async fn create_sequence(
     options: &SequenceOptions,
     owned_by: Option<(TableId, ColumnId)>,
 ) -> Result<()> {
+    check_link(writer, owned_by)?;
     let schema = writer.schema(schema).await?;
     let id = SequenceId(writer.id().await?);
     writer.start_sequence(id, SequenceState::start(options)).await?;
@@ -130,6 +140,7 @@ pub async fn create_sequence(
 /// ALTER SEQUENCE.
 pub async fn alter_sequence(writer: &mut Writer<'_, '_>, change: &SequenceChange) -> Result<()> {
     let SequenceChange { sequence, options, restart, owned_by } = change;
+    check_link(writer, owned_by.flatten())?;
     let known = writer.view.sequence(*sequence).cloned();
     let known = known.ok_or_else(|| Error::internal("a plan names a sequence that is gone"))?;
     let changed =

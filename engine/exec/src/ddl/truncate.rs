@@ -48,8 +48,8 @@ pub async fn truncate(
         if restart_identity {
             let sequences: Vec<Arc<Sequence>> = writer.view.sequences_owned_by(id.0).cloned().collect();
             for sequence in sequences {
-                // The right to empty a table does not cover its sequences, from which other tables may draw too.
-                if !writer.actor().owns(&writer.view, ObjectClass::Sequence, sequence.id.0) {
+                // Only the table's owner restarts its sequences, from which other tables may draw too.
+                if !writer.actor().owns(&writer.view, ObjectClass::Table, id.0) {
                     return denied_owner(&writer.view, ObjectClass::Sequence, sequence.id.0);
                 }
                 object::restart_sequence(writer, &sequence).await?;
