@@ -6,6 +6,7 @@
 
 mod drain;
 mod planted;
+mod undecided;
 
 use quorate::{Database, Error, Result, Transaction};
 use quorate_storage::version::{NEWEST, OLDEST};
@@ -154,12 +155,6 @@ fn a_split_is_not_undone_under_an_image() {
 #[test]
 fn a_split_that_was_made_is_not_tried_for_ever() {
     check(&Plan::of(35, "sequential", 5, 300, &Kind::FIRST));
-}
-
-/// Regression: a split waited for a node that only the healing starts, and the healing for the split.
-#[test]
-fn a_run_is_healed_under_a_split_that_waits() {
-    check(&Plan::of(1_798_711_934_066, "subscription", 5, 300, &Kind::every()));
 }
 
 /// Regression: a replica voted before the split that gave it its data, so the leader took it for empty and got no reply

@@ -5,6 +5,7 @@
 
 use super::statement::execution::{ExecuteMode, Execution};
 use super::statement::prepared::describe;
+use super::transaction::begin::Purpose;
 use super::{ColumnDesc, CommandTag, Notice, Row, Session};
 use crate::error::{Error, SqlState};
 use quorate_exec::settings::{Setter, boolean, joined, names, needs_rights, unknown_setting};
@@ -82,7 +83,7 @@ impl Session {
             };
         }
         if needs_rights(name) {
-            self.follow_rights(self.gateway.runtime.now()).await?;
+            self.follow_rights(Purpose::Statement, self.gateway.runtime.now()).await?;
         }
         let rights = match self.rights_view().cloned() {
             None if needs_rights(name) => Some(Box::pin(self.current_catalog()).await?),

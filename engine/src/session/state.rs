@@ -26,6 +26,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// How long a login waits for the catalog. Its client cannot cancel yet.
+const LOGIN_PATIENCE: Duration = Duration::from_secs(60);
+
 /// The role, database and settings that a client connects with.
 #[derive(Clone, Debug)]
 pub struct StartupParams {
@@ -171,7 +174,9 @@ impl Session {
         if self.process_id == 0 {
             return Err(too_many());
         }
-        let mut view = self.current_catalog().await.map_err(|error| self.gateway.told(error))?;
+        let unread = || Err(Error::new(SqlState::RANGE_UNAVAILABLE, "the catalog cannot be read"));
+        let read = self.gateway.runtime.timeout(LOGIN_PATIENCE, self.current_catalog()).await;
+        let mut view = read.unwrap_or_else(unread).map_err(|error| self.gateway.told(error))?;
         if view.databases().next().is_none() {
             store::bootstrap(&self.gateway.client).await?;
             view = self.current_catalog().await?;

@@ -109,12 +109,17 @@ impl CatalogCache {
         self.version.load(Ordering::Acquire)
     }
 
-    /// The catalog as `txn` must see it.
+    /// The catalog as `txn` must see it, if that needs no read.
+    pub fn cached(&self, txn: &Transaction) -> Option<Arc<CatalogView>> {
+        self.latest().filter(|view| view.version() == txn.catalog_id().0)
+    }
+
+    /// The catalog as `txn` must see it. A read waits for as long as a commit that changes the catalog is undecided.
     pub async fn at(&self, txn: &Transaction) -> Result<Arc<CatalogView>> {
-        let wanted = txn.catalog_id().0;
-        if let Some(view) = self.latest().filter(|view| view.version() == wanted) {
+        if let Some(view) = self.cached(txn) {
             return Ok(view);
         }
+        let wanted = txn.catalog_id().0;
         let known = self.current.read().clone().unwrap_or_default();
         let loaded = Box::pin(load(&mut txn.reading_catalog(), known)).await?;
         let view = loaded.view.clone();

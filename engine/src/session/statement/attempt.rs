@@ -5,7 +5,7 @@ use super::execution::{Attempted, ExecuteMode, Execution};
 use super::prepared::Prepared;
 use crate::error::{Error, SqlState};
 use crate::session::Session;
-use crate::session::transaction::begin::Start;
+use crate::session::transaction::begin::{Purpose, Start};
 use crate::sql::types::Value;
 use quorate_net::Backoff;
 use quorate_net::runtime::Instant;
@@ -121,7 +121,7 @@ impl Session {
             (true, false) => First::Write,
             (true, true) => First::OnlyWrite,
         };
-        if let Err(error) = self.ensure_transaction_of(first, start, now).await {
+        if let Err(error) = self.ensure_transaction_of(first, start, Purpose::Statement, now).await {
             return Err(Box::pin(self.failed_attempt(None, error, begins)).await);
         }
         if let Some(block) = &mut self.block {

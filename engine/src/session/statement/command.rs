@@ -229,7 +229,7 @@ impl Session {
         execute: &Statement,
         sql: &Arc<str>,
     ) -> Result<Vec<Value>, Error> {
-        self.ensure_transaction().await?;
+        self.ensure_transaction_for_statement().await?;
         let view = self.block.as_ref().and_then(|block| block.view.clone()).unwrap_or_default();
         let actor = &self.identity.actor;
         let context =

@@ -11,8 +11,8 @@
 
 use crate::error::Error;
 use crate::session::Session;
-use crate::session::cancel::told_why;
-use quorate_net::runtime::Instant;
+use crate::session::cancel::{CancelHandle, told_why, unless_stopped};
+use quorate_net::runtime::{Instant, Runtime};
 use quorate_planner::parser::{self, Statement};
 use quorate_types::interrupt::Interrupt;
 use std::time::Duration;
@@ -22,6 +22,22 @@ pub(in crate::session) struct Deadline {
     at: Option<Instant>,
     /// The listener has begun the statement with an earlier message.
     is_held: bool,
+}
+
+impl Deadline {
+    fn left(&self, runtime: &Runtime) -> Option<Duration> {
+        Some(self.at?.saturating_duration_since(runtime.now()))
+    }
+
+    /// Runs work that precedes the statement's run, unless the statement is cancelled or takes too long.
+    pub(in crate::session) async fn guard<T>(
+        &self,
+        cancel: &CancelHandle,
+        runtime: &Runtime,
+        work: impl Future<Output = Result<T, Error>>,
+    ) -> Result<T, Error> {
+        unless_stopped(cancel, runtime, &mut self.left(runtime), std::pin::pin!(work)).await
+    }
 }
 
 impl Session {
@@ -53,8 +69,7 @@ impl Session {
     }
 
     pub(crate) fn time_left(&self) -> Option<Duration> {
-        let at = self.deadline.at?;
-        Some(at.saturating_duration_since(self.gateway.runtime.now()))
+        self.deadline.left(&self.gateway.runtime)
     }
 
     /// Runs work of the statement that does not wait, unless it is cancelled or takes too long.

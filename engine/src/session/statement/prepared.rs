@@ -14,7 +14,7 @@
 use super::declared::{Declared, declared};
 use super::plans::Values;
 use crate::error::{Error, SqlState};
-use crate::session::transaction::begin::Start;
+use crate::session::transaction::begin::{Purpose, Start};
 use crate::session::{ColumnDesc, Session, TransactionStatus};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -286,7 +286,10 @@ impl Session {
         }
         let result = match result {
             Some(result) => result,
-            None => self.ensure_transaction().await.and_then(|()| self.plan_new(sql, statement, given, literals)),
+            None => self
+                .ensure_transaction_for_statement()
+                .await
+                .and_then(|()| self.plan_new(sql, statement, given, literals)),
         };
         if !was_open {
             self.abandon().await;
@@ -307,7 +310,9 @@ impl Session {
         given: &[Option<Type>],
         literals: bool,
     ) -> Option<Result<Arc<Prepared>, Error>> {
-        if let Err(error) = self.ensure_transaction_of(First::Read, Start::Defer, self.gateway.runtime.now()).await {
+        if let Err(error) =
+            self.ensure_transaction_of(First::Read, Start::Defer, Purpose::Statement, self.gateway.runtime.now()).await
+        {
             return Some(Err(error));
         }
         let result = self.plan_new(sql.clone(), statement.clone(), given.to_vec(), literals);
@@ -436,7 +441,7 @@ impl Session {
         }
         self.begin_statement();
         let was_open = self.block.is_some();
-        let result = match Box::pin(self.ensure_transaction()).await {
+        let result = match Box::pin(self.ensure_transaction_for_statement()).await {
             Ok(()) => self.plan_of(prepared).map(drop),
             Err(error) => Err(error),
         };

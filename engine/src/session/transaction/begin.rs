@@ -1,12 +1,15 @@
 //! The S of a statement: the first one begins the block's transaction, and each at READ COMMITTED moves it.
 
 use crate::error::{Error, SqlState};
-use crate::session::{Gateway, Session};
+use crate::session::statement::deadline::Deadline;
+use crate::session::{CancelHandle, Gateway, Session};
 use quorate_exec::{pg_to_wall, wall_to_pg};
 use quorate_net::runtime::Instant;
+use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, TransactionModes};
 use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_txn::{First, Isolation, Transaction, TxnId, TxnOptions};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// How a statement gets its S.
@@ -26,10 +29,24 @@ pub(in crate::session) enum Start {
     Keep,
 }
 
+/// For whom a transaction is begun, which decides what ends a wait for the catalog.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::session) enum Purpose {
+    /// A client's statement: its timeout and a cancel request do.
+    Statement,
+    /// The session's own work, which may be the cleanup after a cancelled statement: nothing does.
+    Own,
+}
+
 impl Session {
     /// Begins the transaction of the explicit or implicit block, unless it has begun.
     pub(in crate::session) async fn ensure_transaction(&mut self) -> Result<(), Error> {
-        self.ensure_transaction_of(First::Read, Start::Ask, self.gateway.runtime.now()).await
+        self.ensure_transaction_of(First::Read, Start::Ask, Purpose::Own, self.gateway.runtime.now()).await
+    }
+
+    /// Like `ensure_transaction`, at the start of a client's statement.
+    pub(in crate::session) async fn ensure_transaction_for_statement(&mut self) -> Result<(), Error> {
+        self.ensure_transaction_of(First::Read, Start::Ask, Purpose::Statement, self.gateway.runtime.now()).await
     }
 
     /// Like `ensure_transaction`; `first` is the new transaction's first operation. The caller has just read the clock.
@@ -37,6 +54,7 @@ impl Session {
         &mut self,
         first: First,
         start: Start,
+        purpose: Purpose,
         now: Instant,
     ) -> Result<(), Error> {
         if let Some(reason) = self.end_reason() {
@@ -69,20 +87,20 @@ impl Session {
             block.unguarded.drain(..).for_each(|rows| txn.must_stay_valid(rows, &None));
             // S may have moved over a change of the catalog.
             if block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
-                let newer = self.gateway.catalog.at(txn).await?;
+                let newer = read_catalog(&self.gateway, txn, purpose, &self.deadline, &self.cancel).await?;
                 block.follow_catalog(newer);
             }
-            return self.follow_rights(now).await;
+            return self.follow_rights(purpose, now).await;
         }
         if let Some(as_of) = block.as_of {
             let read_id = as_of_id(&self.gateway, as_of).await?;
             let mut txn = self.gateway.client.begin_as_of(read_id).await?;
             txn.set_lock_timeout(lock_timeout);
             txn.belongs_to(&self.state.keeper);
-            let view = self.gateway.catalog.at(&txn).await?;
+            let view = read_catalog(&self.gateway, &txn, purpose, &self.deadline, &self.cancel).await?;
             let Some(block) = &mut self.block else { return Ok(()) };
             (block.view, block.rights_read, block.txn) = (Some(view), None, Some(txn));
-            return self.follow_rights(now).await;
+            return self.follow_rights(purpose, now).await;
         }
         let options = TxnOptions {
             isolation: block.isolation,
@@ -101,7 +119,10 @@ impl Session {
             Start::Stale | Start::Call | Start::Define => self.begin_nearby(options, start).await?,
             Start::Ask | Start::Defer | Start::Keep => self.gateway.client.begin(options).await?,
         };
-        let view = self.gateway.catalog.at(&txn).await?;
+        let view = match self.gateway.catalog.cached(&txn) {
+            Some(view) => view,
+            None => read_catalog(&self.gateway, &txn, purpose, &self.deadline, &self.cancel).await?,
+        };
         let Some(block) = &mut self.block else { return Ok(()) };
         txn.belongs_to(&self.state.keeper);
         txn.set_lock_timeout(lock_timeout);
@@ -167,6 +188,21 @@ impl Session {
             block.read_only = true;
         }
         Ok(())
+    }
+}
+
+/// The catalog as `txn` must see it.
+#[crate::boxed]
+async fn read_catalog(
+    gateway: &Gateway,
+    txn: &Transaction,
+    purpose: Purpose,
+    deadline: &Deadline,
+    cancel: &CancelHandle,
+) -> Result<Arc<CatalogView>, Error> {
+    match purpose {
+        Purpose::Statement => deadline.guard(cancel, &gateway.runtime, gateway.catalog.at(txn)).await,
+        Purpose::Own => gateway.catalog.at(txn).await,
     }
 }
 

@@ -9,6 +9,7 @@
 //! rights.
 //! Changes of roles and rights need more: they commit only if the role that makes them is unchanged.
 
+use super::begin::Purpose;
 use super::block::Block;
 use crate::error::Error;
 use crate::session::Session;
@@ -72,7 +73,7 @@ impl Block {
 
 impl Session {
     /// Brings the rights of an open transaction up to date for its next statement.
-    pub(in crate::session) async fn follow_rights(&mut self, now: Instant) -> Result<(), Error> {
+    pub(in crate::session) async fn follow_rights(&mut self, purpose: Purpose, now: Instant) -> Result<(), Error> {
         let posted = self.gateway.client.posted_catalog().0;
         let Some(block) = &mut self.block else { return Ok(()) };
         let Some(view) = &block.view else { return Ok(()) };
@@ -85,7 +86,7 @@ impl Session {
         if (is_due || posted > known) && !block.follows_catalog() {
             match self.gateway.client.recent(CATALOG_TRUSTED).filter(|latest| latest.reading.catalog_id.0 <= known) {
                 Some(latest) => block.rights_read = Some(latest.asked),
-                None => self.read_rights(known, now).await?,
+                None => self.read_rights(known, purpose, now).await?,
             }
         }
         if let Some(block) = self.block.as_mut().filter(|block| block.rights.is_some()) {
@@ -97,8 +98,13 @@ impl Session {
 
     /// Takes the rights of the newest catalog, if that is newer than the version `known`.
     #[crate::boxed]
-    async fn read_rights(&mut self, known: u64, now: Instant) -> Result<(), Error> {
-        let newest = self.current_catalog().await?;
+    async fn read_rights(&mut self, known: u64, purpose: Purpose, now: Instant) -> Result<(), Error> {
+        let newest = match purpose {
+            Purpose::Statement => {
+                self.deadline.guard(&self.cancel, &self.gateway.runtime, self.current_catalog()).await?
+            }
+            Purpose::Own => self.current_catalog().await?,
+        };
         let Some(block) = &mut self.block else { return Ok(()) };
         let base = if block.overlay { &block.base } else { &block.view };
         if let Some(base) = base.clone().filter(|_| newest.version() > known) {
