@@ -147,12 +147,6 @@ impl Logins {
 }
 
 async fn catalog(gateway: &Gateway) -> Option<Arc<CatalogView>> {
-    let newest = async {
-        let mut txn =
-            gateway.client.begin(quorate_txn::TxnOptions { read_only: true, ..Default::default() }).await.ok()?;
-        let view = gateway.catalog.at(&txn).await;
-        txn.rollback().await;
-        view.ok()
-    };
+    let newest = async { gateway.current_catalog().await.ok() };
     gateway.runtime.timeout(PATIENCE, newest).await.flatten().or_else(|| gateway.catalog.latest())
 }

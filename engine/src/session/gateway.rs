@@ -10,8 +10,10 @@ use quorate_exec::notify::Hub;
 use quorate_exec::statistics::Statistics;
 use quorate_exec::{Broadcast, QueryMemory, Sequences, VectorIndexes, wall_to_pg};
 use quorate_net::runtime::Runtime;
-use quorate_txn::Listener;
+use quorate_planner::catalog::CatalogView;
+use quorate_txn::{Listener, TxnOptions};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The sessions' access to the rest of a node. One per node, shared by its sessions.
 #[derive(quorate_derive::SendSync)]
@@ -46,6 +48,8 @@ pub struct Gateway {
     pub(super) sequences: Arc<Sequences>,
     /// When the node started, in microseconds since 2000.
     pub(super) started: i64,
+    /// Whether a task of [`Gateway::read_catalog_later`] runs.
+    is_reading_catalog: AtomicBool,
 }
 
 /// Acts on the broadcasts of the sessions of all nodes.
@@ -114,7 +118,31 @@ impl Gateway {
             plans: PlanCache::default(),
             temporaries: Arc::default(),
             sequences,
+            is_reading_catalog: AtomicBool::new(false),
         }
+    }
+
+    /// The catalog as a transaction that begins now sees it.
+    pub(crate) async fn current_catalog(&self) -> Result<Arc<CatalogView>, Error> {
+        let mut txn = self.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
+        let view = self.catalog.at(&txn).await;
+        txn.rollback().await;
+        view
+    }
+
+    /// Reads the catalog in the background after a client has given up. Otherwise a timeout that is shorter than the read
+    /// would fail every statement.
+    pub(super) fn read_catalog_later(self: &Arc<Self>) {
+        if self.is_reading_catalog.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let gateway = self.clone();
+        drop(self.runtime.spawn(async move {
+            if let Err(error) = gateway.current_catalog().await {
+                tracing::debug!(%error, "the catalog is left to the next statement");
+            }
+            gateway.is_reading_catalog.store(false, Ordering::Release);
+        }));
     }
 
     /// Cancels a session's running statement, on whichever node. It never reports a result.

@@ -86,7 +86,7 @@ impl Session {
             self.follow_rights(Purpose::Statement, self.gateway.runtime.now()).await?;
         }
         let rights = match self.rights_view().cloned() {
-            None if needs_rights(name) => Some(Box::pin(self.current_catalog()).await?),
+            None if needs_rights(name) => Some(self.catalog_for_statement().await?),
             known => known,
         };
         if local {

@@ -174,7 +174,10 @@ impl Session {
         if self.process_id == 0 {
             return Err(too_many());
         }
-        let unread = || Err(Error::new(SqlState::RANGE_UNAVAILABLE, "the catalog cannot be read"));
+        let unread = || {
+            self.gateway.read_catalog_later();
+            Err(Error::new(SqlState::RANGE_UNAVAILABLE, "the catalog cannot be read"))
+        };
         let read = self.gateway.runtime.timeout(LOGIN_PATIENCE, self.current_catalog()).await;
         let mut view = read.unwrap_or_else(unread).map_err(|error| self.gateway.told(error))?;
         if view.databases().next().is_none() {
@@ -213,11 +216,7 @@ impl Session {
 
     /// The catalog as a transaction that begins now sees it.
     pub(crate) async fn current_catalog(&self) -> Result<Arc<CatalogView>, Error> {
-        let options = quorate_txn::TxnOptions { read_only: true, ..Default::default() };
-        let mut txn = self.gateway.client.begin(options).await?;
-        let view = self.gateway.catalog.at(&txn).await;
-        txn.rollback().await;
-        view
+        self.gateway.current_catalog().await
     }
 
     /// Rolls back any open transaction and releases everything. Dropping a session does the same a little later.

@@ -45,6 +45,26 @@ fn a_timeout_ends_the_wait_for_the_catalog() {
             assert!(error.is(SqlState::QUERY_CANCELED), "{begin}: {error}");
         });
     }
+    behind_an_undecided_write("SET statement_timeout = '1s'", async |_, session| {
+        assert!(session.batch("SET ROLE postgres").await.unwrap_err().is(SqlState::QUERY_CANCELED));
+    });
+}
+
+#[test]
+fn a_savepoint_outlives_a_wait_that_was_stopped() {
+    for level in ["READ COMMITTED", "SERIALIZABLE"] {
+        let before = format!("SET statement_timeout = '1s'; PREPARE p AS TABLE t; BEGIN ISOLATION LEVEL {level}");
+        behind_an_undecided_write(
+            &format!("{before}; EXECUTE p; INSERT INTO t VALUES (1); SAVEPOINT s"),
+            async |_, session| {
+                // The plans of the first two are known already.
+                for sql in ["INSERT INTO t VALUES (1)", "EXECUTE p", "SELECT 2"] {
+                    assert!(session.batch(sql).await.unwrap_err().is(SqlState::QUERY_CANCELED), "{level}: {sql}");
+                    session.batch("ROLLBACK TO s").await.unwrap();
+                }
+            },
+        );
+    }
 }
 
 #[test]

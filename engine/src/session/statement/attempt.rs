@@ -122,7 +122,9 @@ impl Session {
             (true, true) => First::OnlyWrite,
         };
         if let Err(error) = self.ensure_transaction_of(first, start, Purpose::Statement, now).await {
-            return Err(Box::pin(self.failed_attempt(None, error, begins)).await);
+            // A wait for the catalog that was stopped leaves the transaction to its savepoints.
+            let mark = self.mark().filter(|_| error.is(SqlState::QUERY_CANCELED));
+            return Err(Box::pin(self.failed_attempt(mark, error, begins)).await);
         }
         if let Some(block) = &mut self.block {
             block.alone = alone;

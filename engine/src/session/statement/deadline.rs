@@ -9,12 +9,14 @@
 //!
 //! Invariant: a statement whose changes are committed is not stopped while its rows are sent.
 
-use crate::error::Error;
-use crate::session::Session;
+use crate::error::{Error, SqlState};
 use crate::session::cancel::{CancelHandle, told_why, unless_stopped};
+use crate::session::{Gateway, Session};
 use quorate_net::runtime::{Instant, Runtime};
+use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{self, Statement};
 use quorate_types::interrupt::Interrupt;
+use std::sync::Arc;
 use std::time::Duration;
 
 #[derive(Default)]
@@ -29,18 +31,29 @@ impl Deadline {
         Some(self.at?.saturating_duration_since(runtime.now()))
     }
 
-    /// Runs work that precedes the statement's run, unless the statement is cancelled or takes too long.
-    pub(in crate::session) async fn guard<T>(
+    /// Waits for a read of the catalog, unless the statement is cancelled or takes too long.
+    pub(in crate::session) async fn await_catalog(
         &self,
         cancel: &CancelHandle,
-        runtime: &Runtime,
-        work: impl Future<Output = Result<T, Error>>,
-    ) -> Result<T, Error> {
-        unless_stopped(cancel, runtime, &mut self.left(runtime), std::pin::pin!(work)).await
+        gateway: &Arc<Gateway>,
+        read: impl Future<Output = Result<Arc<CatalogView>, Error>>,
+    ) -> Result<Arc<CatalogView>, Error> {
+        let runtime = &gateway.runtime;
+        let view = unless_stopped(cancel, runtime, &mut self.left(runtime), std::pin::pin!(read)).await;
+        if view.as_ref().is_err_and(|error| error.is(SqlState::QUERY_CANCELED)) {
+            gateway.read_catalog_later();
+        }
+        view
     }
 }
 
 impl Session {
+    /// The current catalog, unless the statement is cancelled or takes too long.
+    #[crate::boxed]
+    pub(in crate::session) async fn catalog_for_statement(&self) -> Result<Arc<CatalogView>, Error> {
+        self.deadline.await_catalog(&self.cancel, &self.gateway, self.current_catalog()).await
+    }
+
     /// Begins a statement, and clears any older cancel request.
     pub(super) fn begin_statement(&mut self) {
         if !self.deadline.is_held {

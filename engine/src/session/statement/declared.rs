@@ -118,7 +118,7 @@ impl Session {
     #[crate::boxed]
     pub(crate) async fn read_catalog(&mut self) -> Result<(), Error> {
         let was_open = self.block.is_some();
-        let result = self.ensure_transaction().await;
+        let result = self.ensure_transaction_for_statement().await;
         if !was_open {
             self.abandon().await;
         }

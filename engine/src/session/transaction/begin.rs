@@ -194,14 +194,14 @@ impl Session {
 /// The catalog as `txn` must see it.
 #[crate::boxed]
 async fn read_catalog(
-    gateway: &Gateway,
+    gateway: &Arc<Gateway>,
     txn: &Transaction,
     purpose: Purpose,
     deadline: &Deadline,
     cancel: &CancelHandle,
 ) -> Result<Arc<CatalogView>, Error> {
     match purpose {
-        Purpose::Statement => deadline.guard(cancel, &gateway.runtime, gateway.catalog.at(txn)).await,
+        Purpose::Statement => deadline.await_catalog(cancel, gateway, gateway.catalog.at(txn)).await,
         Purpose::Own => gateway.catalog.at(txn).await,
     }
 }

@@ -100,9 +100,7 @@ impl Session {
     #[crate::boxed]
     async fn read_rights(&mut self, known: u64, purpose: Purpose, now: Instant) -> Result<(), Error> {
         let newest = match purpose {
-            Purpose::Statement => {
-                self.deadline.guard(&self.cancel, &self.gateway.runtime, self.current_catalog()).await?
-            }
+            Purpose::Statement => self.catalog_for_statement().await?,
             Purpose::Own => self.current_catalog().await?,
         };
         let Some(block) = &mut self.block else { return Ok(()) };

@@ -33,7 +33,7 @@ impl Session {
     /// Sets a savepoint.
     pub(in crate::session) async fn savepoint(&mut self, name: &str) -> Result<CommandTag, Error> {
         self.in_block("SAVEPOINT")?;
-        self.ensure_transaction_for_statement().await?;
+        self.ensure_transaction().await?;
         let (settings, mut memory) = (self.settings.clone(), self.memory.reserve("savepoints"));
         memory.grow(2 * size_of::<Savepoint>() + name.len())?;
         if let Some(block) = &mut self.block
