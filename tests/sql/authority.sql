@@ -503,9 +503,9 @@ TRUNCATE t.ticket RESTART IDENTITY
 ----
 ERROR 42501: must be owner of sequence ticket_id_seq
 
-SET LOCAL client_min_messages = warning; TRUNCATE t.queue RESTART IDENTITY CASCADE
+TRUNCATE t.queue RESTART IDENTITY CASCADE
 ----
-SET
+NOTICE: truncate cascades to table "ticket"
 ERROR 42501: must be owner of sequence ticket_id_seq
 
 TRUNCATE t.ticket; INSERT INTO t.ticket DEFAULT VALUES RETURNING id

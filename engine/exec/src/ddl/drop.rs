@@ -90,17 +90,18 @@ pub async fn drop_as(
     objects.iter().try_for_each(|object| refuse_internal(writer, &removal, *object))?;
     objects.iter().try_for_each(|it| super::partition::refuse_inherited(writer, *it, |id| removal.takes(id)))?;
     let cascaded = removal.cascaded();
-    if cascade {
-        announce(writer, &cascaded);
-    } else if !cascaded.is_empty() {
+    if !cascade && !cascaded.is_empty() {
         return Err(still_needed(writer, what, &cascaded));
     }
+    let notice = cascade_notice(writer, &cascaded);
     for object in objects.iter().filter(|object| object.part == Part::Whole) {
         if writer.view.table(TableId(object.id)).is_some() {
             writer.await_table(TableId(object.id)).await?;
         }
     }
-    remove(writer, &removal).await
+    remove(writer, &removal).await?;
+    notice.into_iter().for_each(|notice| writer.context.env.notice(notice));
+    Ok(())
 }
 
 /// Drops objects with all their dependents, without a notice.
@@ -129,14 +130,13 @@ fn listed(cascaded: &[(Object, Object)], line: impl Fn(&(Object, Object)) -> Str
     lines.join("\n")
 }
 
-fn announce(writer: &Writer<'_, '_>, cascaded: &[(Object, Object)]) {
+fn cascade_notice(writer: &Writer<'_, '_>, cascaded: &[(Object, Object)]) -> Option<Notice> {
     let lines = listed(cascaded, |(object, _)| format!("drop cascades to {}", writer.describe_object(*object)));
-    let notice = match cascaded.len() {
-        0 => return,
-        1 => Notice::new(lines),
-        count => Notice { detail: Some(lines), ..Notice::new(format!("drop cascades to {count} other objects")) },
-    };
-    writer.context.env.notice(notice);
+    match cascaded.len() {
+        0 => None,
+        1 => Some(Notice::new(lines)),
+        count => Some(Notice { detail: Some(lines), ..Notice::new(format!("drop cascades to {count} other objects")) }),
+    }
 }
 
 fn still_needed(writer: &Writer<'_, '_>, what: Option<Object>, cascaded: &[(Object, Object)]) -> Error {

@@ -22,12 +22,15 @@ impl Session {
                 let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
                 let context = run.context(txn, &self.gateway.client);
                 let mut context = DdlContext { context, in_block };
-                let mut changed = match &**ddl {
+                let changed = match &**ddl {
                     Ddl::CreateDatabase(new) if let Some(template) = &new.template => {
-                        copy_database(&mut context, new, template).await?
+                        copy_database(&mut context, new, template).await
                     }
-                    _ => run_ddl(&mut context, ddl).await?,
+                    _ => run_ddl(&mut context, ddl).await,
                 };
+                // The notices before an error often explain it.
+                self.notices.append(&mut run.env_mut().effects.get_mut().notices);
+                let mut changed = changed?;
                 self.adopt(&mut changed);
                 self.take_effects(&mut run);
                 for boundary in changed.splits {
