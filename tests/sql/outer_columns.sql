@@ -353,3 +353,93 @@ id | name
 2 | Bo
 3 | Cy
 SELECT 2
+
+-- An aggregate belongs to the query whose columns its text names, even if no value depends on them.
+
+SELECT (SELECT sum((WITH w AS (SELECT c.age) SELECT 1))) FROM crew c
+----
+sum
+3
+SELECT 1
+
+SELECT (SELECT count(*) FILTER (WHERE EXISTS (SELECT c.*))) FROM crew c
+----
+count
+3
+SELECT 1
+
+SELECT (SELECT count(c.tableoid)) FROM crew c
+----
+count
+3
+SELECT 1
+
+SELECT (SELECT cume_dist(30) WITHIN GROUP (ORDER BY c.age) + percent_rank(40) WITHIN GROUP (ORDER BY c.id * 20) * 3) AS got FROM crew c
+----
+got
+1.75
+SELECT 1
+
+-- A subquery that is written twice is recognized by what its WITH queries compute.
+
+SELECT (WITH w AS (SELECT c.age) SELECT * FROM w) + 1 AS got, count(*) FROM crew c GROUP BY (WITH w AS (SELECT age) SELECT * FROM w) ORDER BY 1
+----
+got | count
+31 | 2
+41 | 1
+SELECT 2
+
+SELECT EXISTS (WITH w AS (SELECT c.age), v AS (SELECT * FROM w WHERE age > 35) SELECT FROM v), count(*) FROM crew c GROUP BY EXISTS (WITH w AS (SELECT c.age), v AS (SELECT * FROM w WHERE age > 35) SELECT FROM v) ORDER BY 1
+----
+exists | count
+f | 2
+t | 1
+SELECT 2
+
+SELECT DISTINCT (SELECT (WITH w AS (SELECT d.age + c.age) SELECT * FROM w) FROM crew d WHERE d.id = 1) AS got FROM crew c ORDER BY (SELECT (WITH w AS (SELECT d.age + c.age) SELECT * FROM w) FROM crew d WHERE d.id = 1) DESC
+----
+got
+70
+60
+SELECT 2
+
+SELECT sum((WITH w AS (SELECT c.age + c.id AS n) SELECT n FROM w)), sum((WITH w AS (SELECT c.age - c.id AS n) SELECT n FROM w)), sum((WITH w AS (SELECT c.id - c.age AS n) SELECT n FROM w)) FROM crew c
+----
+sum | sum | sum
+106 | 94 | -94
+SELECT 1
+
+SELECT sum((WITH w AS (SELECT c.age AS n) SELECT n FROM w)), sum((WITH w AS (SELECT c.id AS n) SELECT n FROM w)) FROM crew c
+----
+sum | sum
+100 | 6
+SELECT 1
+
+SELECT sum((WITH w AS (SELECT 1 AS n), v AS (TABLE w) TABLE v)), sum((WITH w AS (SELECT 2 AS n), v AS (TABLE w) TABLE v)) FROM crew c
+----
+sum | sum
+3 | 6
+SELECT 1
+
+-- A column of JOIN ... USING is grouped if its sides are, also in a subquery and through several joins.
+
+SELECT (SELECT id) AS got, count(*) FROM crew a FULL JOIN (VALUES (3), (4)) b (id) USING (id) GROUP BY a.id, b.id HAVING EXISTS (SELECT WHERE id > 2) ORDER BY 1
+----
+got | count
+3 | 1
+4 | 1
+SELECT 2
+
+SELECT id, (SELECT id * 2) AS twice FROM crew a FULL JOIN (VALUES (4)) b (id) USING (id) FULL JOIN (VALUES (5::int8)) c (id) USING (id) GROUP BY a.id, b.id, c.id ORDER BY 1
+----
+id | twice
+1 | 2
+2 | 4
+3 | 6
+4 | 8
+5 | 10
+SELECT 5
+
+SELECT (SELECT id) FROM crew a FULL JOIN (VALUES (4)) b (id) USING (id) GROUP BY b.id
+----
+ERROR 42803: subquery uses ungrouped column "a.id" from outer query

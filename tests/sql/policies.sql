@@ -403,3 +403,31 @@ ERROR 42501: new row violates row-level security policy for table "shut"
 RESET ROLE
 ----
 RESET
+
+-- Views with the same text are different expressions if their owners see different rows.
+
+CREATE TABLE twins (n int); INSERT INTO twins VALUES (1), (2), (3); ALTER TABLE twins ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON twins USING (n = 1); GRANT SELECT ON twins TO ann
+----
+CREATE TABLE
+INSERT 0 3
+ALTER TABLE
+CREATE POLICY
+GRANT
+
+CREATE VIEW all_twins AS TABLE twins; CREATE VIEW few_twins AS TABLE twins; ALTER VIEW few_twins OWNER TO ann
+----
+CREATE VIEW
+CREATE VIEW
+ALTER VIEW
+
+SELECT sum((SELECT count(*) FROM all_twins)), sum((SELECT count(*) FROM few_twins))
+----
+sum | sum
+3 | 1
+SELECT 1
+
+SELECT sum((WITH w AS (TABLE all_twins) SELECT count(*) FROM w)), sum((WITH w AS (TABLE few_twins) SELECT count(*) FROM w))
+----
+sum | sum
+3 | 1
+SELECT 1

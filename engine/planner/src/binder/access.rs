@@ -114,6 +114,7 @@ impl Binder<'_> {
 
     /// Records that the statement reads a column produced by FROM.
     pub(super) fn reads(&self, column: ColId) {
+        self.written_columns.borrow_mut().push(column);
         self.note_read(column);
         if let Some(notes) = self.notes.borrow_mut().as_mut() {
             notes.read.insert(column);

@@ -154,6 +154,8 @@ struct Binder<'a> {
     facts: BTreeMap<ColId, ColumnFacts>,
     /// Columns and where they were named, in order.
     seen: Vec<(ColId, Span)>,
+    /// The columns and aggregates that the text has meant so far, in order. A bound expression may have dropped some.
+    written_columns: RefCell<Vec<ColId>>,
     result: Option<Vec<OutputColumn>>,
     tag: &'static str,
     notices: Vec<(SqlState, String)>,
@@ -202,6 +204,7 @@ impl<'a> Binder<'a> {
             next_col: 0,
             facts: BTreeMap::new(),
             seen: Vec::new(),
+            written_columns: RefCell::default(),
             result: None,
             tag: "SELECT",
             notices: Vec::new(),

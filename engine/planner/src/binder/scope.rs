@@ -11,7 +11,7 @@ use super::{Binder, ColumnFacts};
 use crate::catalog::acl::Rights;
 use crate::catalog::stored::Name;
 use crate::catalog::{Relation, closest};
-use crate::plan::logical::{Col, ColId};
+use crate::plan::logical::{Col, ColId, Query};
 use crate::plan::{AggregateCall, Expr, TableFunction};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
@@ -124,6 +124,10 @@ pub(super) struct Level {
     pub(super) windows: Windows,
     /// Arguments before WITHIN GROUP, which must have one value for each group.
     pub(super) per_group: Vec<Expr>,
+    /// Values for its aggregates that are computed once for each row. Each may read those before it.
+    pub(super) per_row: Vec<(Col, Expr)>,
+    /// In the outermost level: the shapes of the WITH queries in its subqueries, each with the normalized query.
+    pub(super) cte_shapes: Vec<(usize, Query)>,
 }
 
 impl Level {
@@ -135,6 +139,8 @@ impl Level {
             sets: None,
             windows: Windows::default(),
             per_group: Vec::new(),
+            per_row: Vec::new(),
+            cte_shapes: Vec::new(),
         }
     }
 
@@ -146,6 +152,11 @@ impl Level {
     pub(super) fn makes(&self, id: ColId) -> bool {
         let tables = self.scope.tables.iter().flat_map(|table| &table.columns);
         tables.chain(&self.scope.columns).any(|column| column.col.id == id) || self.aggregates_hold(id)
+    }
+
+    /// Whether each aggregate in the current clause has its own volatile arguments. A sort key means the column that it repeats.
+    pub(super) fn has_own_calls(&self) -> bool {
+        matches!(self.clause, "SELECT" | "HAVING")
     }
 
     /// Whether a column is an aggregate of this level.
@@ -261,6 +272,7 @@ impl Binder<'_> {
                 return Ok(col.expr());
             }
             if let Some(col) = level.scope.named_value(&wanted) {
+                self.written_columns.borrow_mut().push(col.id);
                 return Ok(col.expr());
             }
         }

@@ -251,7 +251,7 @@ impl Planner {
                 let built = self.build(*input, Vec::new(), &below)?;
                 self.filter(built, all)
             }
-            Rel::Table { table, columns, alias, lock } => {
+            Rel::Table { table, columns, alias, lock, view: _ } => {
                 self.table(self.source(table, columns, alias, lock), conjuncts, want)
             }
             Rel::Join { .. } => self.join(rel, conjuncts, want).map(|built| self.narrowed(built, want)),
@@ -284,7 +284,7 @@ impl Planner {
             }
             Rel::OuterValues { columns, rows } => self.filter(leaf(NodeKind::OuterValues, &columns, rows), conjuncts),
             Rel::Virtual { table, columns } => self.virtual_scan(table, &columns, conjuncts, want),
-            Rel::Cte { index, name, columns, outer: _ } => {
+            Rel::Cte { index, name, columns, .. } => {
                 let built = self.cte(index, name, columns)?;
                 self.filter(built, conjuncts)
             }

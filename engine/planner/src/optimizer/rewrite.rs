@@ -52,7 +52,7 @@ impl Planner {
 
     fn rewritten_top(&mut self, rel: Rel) -> Rel {
         let rel = match rel {
-            Rel::Cte { index, name, columns, outer } => return self.inlined(index, name, columns, &outer),
+            Rel::Cte { index, name, columns, outer, shape: _ } => return self.inlined(index, name, columns, &outer),
             Rel::Filter { input, predicate } => {
                 let input = self.rewritten(*input);
                 let mut predicate = self.rewritten_expr(predicate);
@@ -237,7 +237,7 @@ impl Planner {
             }
             return match self.correlated_copy(index, ids) {
                 Some(copy) => renamed(copy, columns),
-                None => Rel::Cte { index, name, columns, outer: Vec::new() },
+                None => Rel::Cte { index, name, columns, outer: Vec::new(), shape: None },
             };
         };
         if !ids.is_empty() {

@@ -3,7 +3,8 @@
 //! It cannot be derived: as values `1.0` equals `1.00`, and a subquery makes columns with new ids wherever it is written.
 
 use super::Expr;
-use super::logical::{ColId, Subquery};
+use super::logical::{Col, ColId, Query, Rel, Subquery};
+use super::walk::rels_mut;
 use quorate_types::stack::descend;
 use quorate_types::{Type, TypeContext, Value};
 use std::collections::BTreeMap;
@@ -89,14 +90,44 @@ fn is_same_subquery(one: &Subquery, other: &Subquery) -> bool {
         return false;
     }
     let (own, theirs) = (one.query.rel.made_with_subqueries(), other.query.rel.made_with_subqueries());
-    if own == theirs {
+    if own == theirs && !own.is_empty() {
         return one.query == other.query;
     }
     // The binder hands out ids in the order of the text.
     let ids: BTreeMap<ColId, ColId> = theirs.into_iter().zip(own).collect();
     let mut renumbered = other.query.clone();
     renumbered.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
-    one.query == renumbered
+    if !forget_places(&mut renumbered) {
+        return one.query == renumbered;
+    }
+    let mut own = one.query.clone();
+    forget_places(&mut own);
+    own == renumbered
+}
+
+/// Leaves the references to WITH queries that have a shape only that to differ by. Returns whether there are any.
+fn forget_places(query: &mut Query) -> bool {
+    let mut found = false;
+    let visited = rels_mut(&mut query.rel, &mut |rel| {
+        if let Rel::Cte { index, outer, shape: Some(_), .. } = rel {
+            (*index, found) = (0, true);
+            outer.iter_mut().for_each(|(id, _)| *id = 0);
+        }
+        Ok(())
+    });
+    visited.is_ok() && found
+}
+
+impl Query {
+    /// A copy for comparisons that is the same wherever the query is written. `outer` has the columns that it reads from outside.
+    pub fn normalized(&self, outer: &[Col]) -> Query {
+        let known = outer.iter().map(|col| col.id).chain(self.rel.made_with_subqueries());
+        let ids: BTreeMap<ColId, ColId> = known.zip(ColId::MAX / 2..).collect();
+        let mut copy = self.clone();
+        copy.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
+        forget_places(&mut copy);
+        copy
+    }
 }
 
 #[cfg(test)]

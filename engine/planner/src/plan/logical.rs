@@ -9,7 +9,7 @@
 //!
 //! Invariant: an id is made by exactly one relation (or CTE reference) of a statement.
 
-use crate::catalog::{Table, VirtualTable};
+use crate::catalog::{Table, TableId, VirtualTable};
 use crate::plan::{AggregateCall, CompareOp, Expr, JoinKind, Lock, SetOperation, SortKey, TableFunction, Window};
 use quorate_types::Type;
 use quorate_types::stack::descend;
@@ -47,6 +47,8 @@ pub enum Rel {
         alias: String,
         /// FOR UPDATE and the like.
         lock: Option<Lock>,
+        /// With row security: the view that names it. Scans for different views are not equal, since their policies may differ.
+        view: Option<TableId>,
     },
     /// A system table; `columns[i]` is `table.columns[i]`.
     Virtual {
@@ -65,6 +67,9 @@ pub enum Rel {
         /// The columns that the query reads from outside: the id in the query, and the column that it means here. They
         /// count as read by the reference, so no walk needs to follow `index` to find or to renumber them.
         outer: Vec<(ColId, Col)>,
+        /// Equal for the queries that give the same rows for the same values of `outer`. Only the binder uses it, to
+        /// recognize a subquery that is written twice.
+        shape: Option<usize>,
     },
     /// A set-returning function.
     Function {

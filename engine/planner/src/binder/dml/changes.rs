@@ -83,8 +83,8 @@ impl Binder<'_> {
         self.cte_queries
             .push(Query { rel: Rel::Values { rows: Vec::new(), columns: Vec::new() }, columns: Vec::new() });
         self.changes.bound.push((index, change));
-        let rel =
-            Rel::Cte { index, name: format!("change {}", index + 1), columns: columns.clone(), outer: Vec::new() };
+        let name = format!("change {}", index + 1);
+        let rel = Rel::Cte { index, name, columns: columns.clone(), outer: Vec::new(), shape: None };
         self.extend_query(Query { rel, columns }, exprs)
     }
 

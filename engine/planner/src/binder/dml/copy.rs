@@ -116,7 +116,7 @@ impl Binder<'_> {
                 let names: Vec<String> = places.iter().map(|place| table.columns[*place].name.clone()).collect();
                 self.check_forced(&table, &names, format)?;
                 let alias = table.name.clone();
-                let rel = Rel::Table { table, columns: row.cols, alias, lock: None };
+                let rel = Rel::Table { table, columns: row.cols, alias, lock: None, view: None };
                 Ok(Bound::CopyTo(Query { rel, columns: shown }, names))
             }
         }

@@ -223,7 +223,7 @@ impl Binder<'_> {
             if deletes || self.locks_keys_at_once(&table, &updates) { LockMode::Update } else { LockMode::NoKeyUpdate };
         let lock = (deletes || !updates.is_empty()).then_some(Lock { mode, wait: LockWait::Wait, must_hold: false });
         let first = columns.first().map(|col| col.id);
-        let target = Box::new(Rel::Table { table: table.clone(), columns: columns.clone(), alias, lock });
+        let target = Box::new(Rel::Table { table: table.clone(), columns: columns.clone(), alias, lock, view: None });
         let kind = if inserts { JoinKind::Left } else { JoinKind::Inner };
         let joined = Rel::Join { left: Box::new(source), right: target, kind, on, lateral: false };
         let branches = conditions.into_iter().zip((0..).map(number)).collect();

@@ -185,7 +185,9 @@ impl Binder<'_> {
         let row = self.row_scope(&table, &shown, schema);
         let lock = Some(Lock { mode: LockMode::Update, wait: LockWait::Wait, must_hold: false });
         let rel = match table.view {
-            None => Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock },
+            None => {
+                Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock, view: None }
+            }
             Some(_) => self.rows_instead(&table, &row.cols)?,
         };
         let mut rel = crate::binder::partition::only(self.shown_rows(&table, &row.cols, rel), inheritance.as_ref());

@@ -3,7 +3,6 @@
 use super::collation::from_sort_key;
 use super::functions::{self, Choice};
 use super::operator_schema::comparison_extension;
-use crate::binder::query::group::columns_in;
 use crate::binder::query::refuse::SortBy;
 use crate::binder::stored::notes::RowPlace;
 use crate::binder::{Binder, scope};
@@ -36,6 +35,8 @@ pub(in crate::binder) struct Call<'a> {
     pub(in crate::binder) order_by: Vec<SortBy<'a>>,
     pub(in crate::binder) filter: Option<&'a ast::Expr>,
     pub(in crate::binder) span: Span,
+    /// The index in `written_columns` at which the columns in its text begin.
+    pub(super) first_written: usize,
 }
 
 impl Binder<'_> {
@@ -53,7 +54,7 @@ impl Binder<'_> {
             && let Some((mut bound, finish)) = self.defined_aggregate(&call)?
         {
             self.collate_aggregate(&mut bound, call.span)?;
-            let state = self.gather_aggregate(bound, call.span)?;
+            let state = self.gather_aggregate(bound, &call)?;
             return self.finished(state, finish, call.span);
         }
         if let Some(value) = self.routine_in_expression(function, &call)? {
@@ -244,12 +245,11 @@ impl Binder<'_> {
         Ok(Some(Expr::Call { function, args: Vec::new(), ty }))
     }
 
-    /// Binds an aggregate as a column of the query that it belongs to: the innermost one whose columns its arguments
-    /// read, or the one that contains it if they read none.
+    /// Binds an aggregate as a column of the query that it belongs to.
     fn aggregate(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<Expr> {
         let mut bound = self.aggregate_call(function, call)?;
         let of_strings = self.collate_aggregate(&mut bound, call.span)?;
-        Ok(from_sort_key(self.gather_aggregate(bound, call.span)?, of_strings))
+        Ok(from_sort_key(self.gather_aggregate(bound, call)?, of_strings))
     }
 
     /// Fails unless `*` stands for the arguments of `count` alone.
@@ -264,61 +264,6 @@ impl Binder<'_> {
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
         }
         Ok(())
-    }
-
-    /// The column of a bound aggregate, which is added to those of its query.
-    pub(super) fn gather_aggregate(&mut self, bound: AggregateCall, span: Span) -> Result<Expr> {
-        let home = self.home_of(&bound, span)?;
-        let Some(aggregates) = self.levels.get(home).and_then(|level| level.aggregates.as_ref()) else {
-            let clause = self.levels.get(home).map_or("FROM", |level| level.clause);
-            let message = format!("aggregate functions are not allowed in {clause}");
-            return self.fail(SqlState::GROUPING_ERROR, message, span);
-        };
-        // Each call has its own volatile arguments, but a sort key means the column that it repeats.
-        let is_own =
-            bound.args.iter().any(Expr::has_effects) && matches!(self.levels[home].clause, "SELECT" | "HAVING");
-        if let Some((col, _)) = aggregates.iter().find(|(_, known)| !is_own && *known == bound) {
-            return Ok(col.expr());
-        }
-        let col = self.new_col(Derivation::of(&bound.args).carried_by(&bound.ty));
-        if let Some(aggregates) = self.levels[home].aggregates.as_mut() {
-            aggregates.push((col.clone(), bound));
-        }
-        Ok(col.expr())
-    }
-
-    /// The index in `levels` of the query that an aggregate belongs to.
-    fn home_of(&self, call: &AggregateCall, span: Span) -> Result<usize> {
-        let mut read = Vec::new();
-        let parts = call.args.iter().chain(&call.filter).chain(call.order_by.iter().map(|key| &key.expr));
-        parts.clone().for_each(|part| columns_in(part, &mut |id, _| read.push(id)));
-        // The columns that are read only by a WITH query from around the call do not decide.
-        let mut indirect = Vec::new();
-        if !self.ctes.is_empty() {
-            let written = self.columns_written_in(parts);
-            (read, indirect) = read.into_iter().partition(|id| written.contains(id));
-        }
-        let level_of = |id: &usize| self.levels.iter().rposition(|level| level.makes(*id));
-        let home = read.iter().filter_map(level_of).max().unwrap_or(self.levels.len().saturating_sub(1));
-        let Some(level) = self.levels.get(home) else { return Ok(home) };
-        if indirect.iter().any(|id| level_of(id) > Some(home) || level.aggregates_hold(*id)) {
-            let message = "outer-level aggregate cannot use a nested CTE";
-            return Err(
-                self.at(Error::unsupported(message, "Move the WITH query into the aggregate's argument."), span)
-            );
-        }
-        if read.iter().any(|id| level.aggregates_hold(*id)) {
-            return self.fail(SqlState::GROUPING_ERROR, "aggregate function calls cannot be nested".into(), span);
-        }
-        if read.iter().any(|id| level.windows.makes(*id)) {
-            let message = "aggregate function calls cannot contain window function calls".to_string();
-            return self.fail(SqlState::GROUPING_ERROR, message, span);
-        }
-        if read.iter().any(|id| level.sets.iter().flatten().any(|(col, ..)| col.id == *id)) {
-            let message = "aggregate function calls cannot contain set-returning function calls".to_string();
-            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
-        }
-        Ok(home)
     }
 
     /// The ORDER BY and the FILTER of an aggregate.
@@ -469,6 +414,7 @@ impl Binder<'_> {
             order_by: Vec::new(),
             filter: filter.as_deref(),
             span,
+            first_written: self.written_columns.borrow().len(),
         };
         let ast::FunctionArguments::List(list) = args else {
             call.bare = true;

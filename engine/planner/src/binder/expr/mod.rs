@@ -4,11 +4,12 @@
 //!   values      literal.rs, data_type.rs, coerce.rs (casts), collation.rs, system_column.rs
 //!   operators   written_operator.rs (symbols), operator.rs (types), operator_schema.rs, pattern.rs (LIKE, ~)
 //!   tests       conditional.rs (IS, BETWEEN, CASE), row_ops.rs (rows, IN, ANY, ALL), any_operator.rs, subquery.rs
-//!   calls       call.rs, arguments.rs, functions/ (overloads), special.rs (EXTRACT, SUBSTRING, ...)
+//!   calls       call.rs, arguments.rs, aggregate_level.rs, functions/ (overloads), special.rs (EXTRACT, SUBSTRING, ...)
 //!   windows     window.rs, window_frame.rs, within_group.rs
 //!   parts       subscript.rs, whole_row.rs, composite.rs
 //! ```
 
+mod aggregate_level;
 mod any_operator;
 pub(super) mod arguments;
 pub(super) mod call;

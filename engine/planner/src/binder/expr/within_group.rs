@@ -7,6 +7,7 @@
 
 use super::call::Call;
 use crate::binder::Binder;
+use crate::binder::query::aggregate_input::has_effects;
 use crate::plan::window::WindowFunction;
 use crate::plan::{AggregateCall, AggregateFunction, CompareOp, Expr, Operator, SortKey};
 use quorate_types::error::{Result, SqlState};
@@ -80,17 +81,23 @@ impl Binder<'_> {
         }
         self.collate_keys(&mut order_by)?;
         let bound = AggregateCall { function, args, distinct: false, order_by, filter, ty, transition: None };
-        self.gather_aggregate(bound, call.span)
+        self.gather_aggregate(bound, call)
     }
 
     fn hypothetical(
         &mut self,
         rank: &WindowFunction,
         direct: Vec<Expr>,
-        keys: Vec<SortKey>,
-        filter: Option<Expr>,
+        mut keys: Vec<SortKey>,
+        mut filter: Option<Expr>,
         call: &Call<'_>,
     ) -> Result<Expr> {
+        // The counts read the keys and the filter several times.
+        if keys.iter().map(|key| &key.expr).chain(&filter).any(has_effects) {
+            let home = self.home_of(direct.iter().chain(keys.iter().map(|key| &key.expr)).chain(&filter), call)?;
+            filter = filter.map(|filter| self.once_per_row(home, filter, None));
+            keys.iter_mut().for_each(|key| key.expr = self.once_per_row(home, key.expr.clone(), filter.as_ref()));
+        }
         let fields = keys.iter().map(|key| self.equality_key(key.expr.clone())).collect::<Result<_>>()?;
         let row = Expr::Row { fields, ty: Type::Record };
         let mut branches = Vec::with_capacity(keys.len());
@@ -116,7 +123,7 @@ impl Binder<'_> {
                 ty: Type::Int8,
                 transition: None,
             };
-            self.gather_aggregate(count, call.span)
+            self.gather_aggregate(count, call)
         };
         let before = count((*rank == WindowFunction::DenseRank).then_some(row), is_before)?;
         Ok(match rank {

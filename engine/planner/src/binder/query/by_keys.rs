@@ -6,6 +6,7 @@
 //!   x INTERSECT y     the groups of x UNION ALL y that have rows of both sides
 //! ```
 
+use super::select::extended;
 use crate::binder::Binder;
 use crate::binder::expr::collation::nondeterministic;
 use crate::plan::logical::{Col, Query, Rel};
@@ -55,10 +56,7 @@ impl Binder<'_> {
             aggregates.push((least, plain_call(AggregateFunction::Min, value)));
             groups[*at] = (key_col, key);
         }
-        let extended = |rel: Rel, columns: Vec<(Col, Expr)>| {
-            if columns.is_empty() { rel } else { Rel::Extend { input: Box::new(rel), columns } }
-        };
-        rel = self.routines_first(extended(rel, below), &mut groups, &mut aggregates);
+        rel = self.aggregate_input(extended(rel, below), &mut groups, &mut aggregates);
         Ok(extended(Rel::Aggregate { input: Box::new(rel), groups, aggregates, sets }, above))
     }
 

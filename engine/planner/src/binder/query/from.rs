@@ -412,7 +412,8 @@ impl Binder<'_> {
                 let cols = columns.iter().map(|column| column.col.clone()).collect();
                 let schema = self.context.catalog.schema_name(table.schema).map(str::to_string);
                 let scope = self.aliased(schema, &table.name, columns, alias)?;
-                Ok((Rel::Table { table, columns: cols, alias: shown, lock: None }, scope))
+                let view = self.open_view().filter(|_| table.security.enabled);
+                Ok((Rel::Table { table, columns: cols, alias: shown, lock: None, view }, scope))
             }
             Relation::Virtual(table) => {
                 let name = table.name;

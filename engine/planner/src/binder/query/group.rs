@@ -5,6 +5,7 @@
 //! primary key is among the keys: then it is one more key.
 
 use super::grouping::Grouping;
+use super::select::extended;
 use crate::binder::Binder;
 use crate::plan::logical::{Col, Rel, SubqueryKind, columns_of, renumber};
 use crate::plan::{AggregateCall, AggregateFunction, Expr};
@@ -51,12 +52,15 @@ impl Binder<'_> {
             }
         }
         // Only those of this FROM: a subquery there hides the columns that they are made of.
-        let is_own = |id: &usize, value: &Expr| inside.contains(id) && columns_of(value).is_subset(&inside);
-        let merged = self.merged.iter().filter(|(id, value)| is_own(id, value));
-        let merged: BTreeMap<usize, Expr> = merged.map(|(id, value)| (*id, value.clone())).collect();
-        let mut extra: Vec<(Col, Expr)> = Vec::new();
+        let mut merged: BTreeMap<usize, Expr> = BTreeMap::new();
+        for (id, value) in &self.merged {
+            if columns_of(value).iter().all(|side| inside.contains(side) || merged.contains_key(side)) {
+                merged.insert(*id, value.clone());
+            }
+        }
+        let fine = |id: usize| !inside.contains(&id) || groups.iter().any(|(col, _)| col.id == id);
+        let (mut extra, mut remerged): (Vec<(Col, Expr)>, _) = (Vec::new(), Vec::new());
         for expr in &mut over {
-            let mut wrong = None;
             replace(expr, &groups, &merged);
             // Subqueries still read the column of FROM.
             for (col, key) in inexact.iter().map(|place| &groups[*place]) {
@@ -64,16 +68,29 @@ impl Binder<'_> {
                     renumber(expr, &|id| if id == *slot { col.id } else { id });
                 }
             }
-            let fine = |id: usize| !inside.contains(&id) || groups.iter().any(|(col, _)| col.id == id);
+            // For them, a column of JOIN ... USING is computed again from the groups.
+            let (first, mut hidden) = (remerged.len(), BTreeMap::new());
             columns_in(expr, &mut |id, ty| {
-                if !fine(id) {
-                    if determined.contains(&id) {
-                        extra.push((Col { id, ty: ty.clone() }, Expr::Column { slot: id, ty: ty.clone() }));
-                    } else {
-                        wrong = wrong.or(Some(id));
-                    }
+                if merged.contains_key(&id) && !fine(id) {
+                    hidden.insert(id, ty.clone());
                 }
             });
+            for (hidden, ty) in hidden {
+                let (mut value, col) = (merged[&hidden].clone(), self.new_col(ty));
+                replace(&mut value, &groups, &merged);
+                renumber(expr, &|id| if id == hidden { col.id } else { id });
+                remerged.push((col, value));
+            }
+            let mut wrong = None;
+            for part in std::iter::once(&**expr).chain(remerged[first..].iter().map(|(_, value)| value)) {
+                columns_in(part, &mut |id, ty| match fine(id) {
+                    true => {}
+                    false if determined.contains(&id) => {
+                        extra.push((Col { id, ty: ty.clone() }, Expr::Column { slot: id, ty: ty.clone() }));
+                    }
+                    false => wrong = wrong.or(Some(id)),
+                });
+            }
             if let Some(id) = wrong {
                 let is_own = expr.any(&mut |part| matches!(part, Expr::Column { slot, .. } if *slot == id));
                 return Err(self.ungrouped(id, is_own));
@@ -88,7 +105,7 @@ impl Binder<'_> {
                 groups.push((col, expr));
             }
         }
-        self.aggregated(rel, (groups, &inexact), aggregates, sets)
+        Ok(extended(self.aggregated(rel, (groups, &inexact), aggregates, sets)?, remerged))
     }
 
     /// Replaces the arguments of `grouping`, which are keys, by their positions.

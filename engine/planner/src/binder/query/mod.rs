@@ -3,11 +3,12 @@
 //! ```text
 //!   SELECT     select.rs, column_name.rs (names of output columns), set_calls.rs (set-returning functions)
 //!   FROM       from.rs, from_function.rs, rows_from.rs, sample.rs, outer_join.rs (whether a row was found)
-//!   GROUP BY   grouping.rs (keys and sets), group.rs (references after grouping)
+//!   GROUP BY   grouping.rs (keys and sets), group.rs (references after grouping), aggregate_input.rs
 //!   WITH       with.rs, recursion.rs
 //!   syntax     refuse.rs (extracts the supported clauses, and refuses the others)
 //! ```
 
+pub(super) mod aggregate_input;
 mod by_keys;
 pub(super) mod column_name;
 pub(super) mod from;

@@ -156,6 +156,8 @@ impl Binder<'_> {
                 .chain(windows.iter_mut().flat_map(|(window, _)| window.exprs_mut()))
                 .chain(&mut per_group)
                 .collect();
+            let per_row = self.levels.last_mut().map(|level| std::mem::take(&mut level.per_row)).unwrap_or_default();
+            rel = per_row.into_iter().fold(rel, |rel, value| extended(rel, vec![value]));
             rel = self.grouped(rel, grouping.unwrap_or_default(), aggregates, over)?;
         }
         if let Some(predicate) = having {

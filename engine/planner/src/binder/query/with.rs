@@ -8,8 +8,7 @@ use super::refuse::Alias;
 use crate::binder::Binder;
 use crate::binder::dml::changes::data_changing;
 use crate::binder::scope::ScopeColumn;
-use crate::plan::Expr;
-use crate::plan::logical::{Col, ColId, Query, Rel, SubqueryKind, subqueries_of};
+use crate::plan::logical::{Col, ColId, Query, Rel};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, meter};
 use sqlparser::ast;
@@ -27,8 +26,8 @@ pub(in crate::binder) struct CteName {
 /// The meaning of a WITH query's name at the point that is being bound.
 #[derive(Clone, Debug)]
 pub(super) enum Meaning {
-    /// The query with this index among those of the statement, and the columns that it reads from outside.
-    Query(usize, Vec<Col>),
+    /// A query of the statement. The fields are those of [`Rel::Cte`].
+    Query { index: usize, outer: Vec<Col>, shape: Option<usize> },
     /// A change of rows without RETURNING.
     NoRows,
     /// A query of WITH RECURSIVE that is not bound yet.
@@ -102,7 +101,7 @@ impl Binder<'_> {
         let mut pending: Vec<usize> = own.clone().rev().collect();
         while let Some(place) = pending.pop() {
             meter::spend(own.len() / 16)?;
-            if matches!(self.ctes[place].meaning, Meaning::Query(..)) {
+            if matches!(self.ctes[place].meaning, Meaning::Query { .. }) {
                 continue;
             }
             let (definition, levels, queries) =
@@ -136,9 +135,26 @@ impl Binder<'_> {
         if definition.is_materialized || query.rel.is_volatile() {
             query.rel = Rel::fence(query.rel);
         }
-        let meaning = Meaning::Query(self.cte_queries.len(), query.outer_columns());
+        let (index, outer) = (self.cte_queries.len(), query.outer_columns());
+        let shape = self.shape_of(&query, &outer)?;
         self.cte_queries.push(query);
-        Ok(CteName { name: definition.alias.name.clone(), meaning, columns })
+        Ok(CteName { name: definition.alias.name.clone(), meaning: Meaning::Query { index, outer, shape }, columns })
+    }
+
+    /// The number that equal WITH queries of subqueries have in common, unless each must run for its effects.
+    fn shape_of(&mut self, query: &Query, outer: &[Col]) -> Result<Option<usize>> {
+        if self.levels.is_empty() || query.rel.has_effects() {
+            return Ok(None);
+        }
+        let (known, normalized) = (&self.levels[0].cte_shapes, query.normalized(outer));
+        meter::spend(known.len() / 4)?;
+        if let Some((shape, _)) = known.iter().find(|(_, other)| *other == normalized) {
+            return Ok(Some(*shape));
+        }
+        // The id of a column is a number that nothing else in the statement has.
+        let shape = self.new_col(Type::Bool).id;
+        self.levels[0].cte_shapes.push((shape, normalized));
+        Ok(Some(shape))
     }
 
     /// The columns of a query under the names that its alias gives.
@@ -162,19 +178,19 @@ impl Binder<'_> {
     pub(super) fn cte_source(&mut self, name: &str, alias: Option<&Alias>, span: Span) -> Result<Option<Source>> {
         let Some(place) = self.ctes.iter().rposition(|cte| cte.name == name) else { return Ok(None) };
         meter::step((self.ctes.len() - place) / 4);
-        let CteName { name, meaning, columns: shape } = self.ctes[place].clone();
+        let CteName { name, meaning, columns: named } = self.ctes[place].clone();
         let shown = alias.map_or(&name, |alias| &alias.name);
-        let mut columns = Vec::with_capacity(shape.len());
-        for (name, ty) in shape {
+        let mut columns = Vec::with_capacity(named.len());
+        for (name, ty) in named {
             let col = self.table_col(shown, &name, ty, None);
             columns.push(ScopeColumn { name, col, hidden: false });
         }
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let rel = match meaning {
-            Meaning::Query(index, outer) => {
+            Meaning::Query { index, outer, shape } => {
                 meter::keep(2 * outer.len() * size_of::<(ColId, Col)>());
                 let outer = outer.into_iter().map(|col| (col.id, col)).collect();
-                Rel::Cte { index, name: name.clone(), columns: cols, outer }
+                Rel::Cte { index, name: name.clone(), columns: cols, outer, shape }
             }
             Meaning::WorkTable(work, references) => {
                 self.ctes[place].meaning = Meaning::WorkTable(work.clone(), references + 1);
@@ -196,55 +212,10 @@ impl Binder<'_> {
         Ok(Some((rel, self.aliased(None, &name, columns, alias)?)))
     }
 
-    /// The columns that the text of expressions names: also in the WITH queries that they define, but not in those that
-    /// are in scope around them.
-    pub(in crate::binder) fn columns_written_in<'e>(&self, exprs: impl Iterator<Item = &'e Expr>) -> BTreeSet<ColId> {
-        let mut written = Written::default();
-        exprs.for_each(|expr| written.add_expr(expr));
-        if written.ctes.is_empty() {
-            return written.columns;
-        }
+    /// Whether a WITH query in scope reads this column from outside.
+    pub(in crate::binder) fn is_read_by_cte(&self, id: ColId) -> bool {
         meter::step(self.ctes.len() / 4);
-        let in_scope = |cte: &CteName| if let Meaning::Query(index, _) = cte.meaning { Some(index) } else { None };
-        let last_around = self.ctes.iter().filter_map(in_scope).max();
-        // A query reads only earlier ones, so each is visited once.
-        while let Some(index) = written.ctes.pop_last().filter(|index| Some(*index) > last_around) {
-            written.add_rel(&self.cte_queries[index].rel);
-        }
-        written.columns
-    }
-}
-
-/// The columns and the correlated WITH queries that a text names.
-#[derive(Default)]
-struct Written {
-    columns: BTreeSet<ColId>,
-    ctes: BTreeSet<usize>,
-}
-
-impl Written {
-    fn add_expr(&mut self, expr: &Expr) {
-        self.add_columns(expr);
-        subqueries_of(expr, &mut |subquery| self.add_rel(&subquery.query.rel));
-    }
-
-    fn add_rel(&mut self, rel: &Rel) {
-        rel.walk(&mut |rel| match rel {
-            Rel::Cte { index, outer, .. } => self.ctes.extend((!outer.is_empty()).then_some(*index)),
-            other => other.own_exprs(&mut |expr| self.add_columns(expr)),
-        });
-    }
-
-    /// Adds the columns of an expression, but not those in the queries of its subqueries.
-    fn add_columns(&mut self, expr: &Expr) {
-        expr.walk(&mut |part| match part {
-            Expr::Column { slot, .. } => {
-                self.columns.insert(*slot);
-            }
-            Expr::Subquery(subquery) if let SubqueryKind::Quantified { left, .. } = &subquery.kind => {
-                left.iter().for_each(|left| self.add_columns(left));
-            }
-            _ => {}
-        });
+        let reads = |outer: &[Col]| outer.iter().any(|col| col.id == id);
+        self.ctes.iter().any(|cte| matches!(&cte.meaning, Meaning::Query { outer, .. } if reads(outer)))
     }
 }

@@ -15,7 +15,7 @@ use crate::parser::Outline;
 use crate::plan::bound::Bound;
 use crate::plan::collation::Derivation;
 use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind, columns_of};
-use crate::plan::{AggregateCall, CompareOp, Expr, Need, RoutineCall, TableFunction, Volatility};
+use crate::plan::{CompareOp, Expr, Need, RoutineCall, TableFunction, Volatility};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type};
 use sqlparser::ast;
@@ -444,37 +444,6 @@ impl Binder<'_> {
             }
         }
         crate::binder::query::select::extended(side, keys)
-    }
-
-    /// Computes the keys and arguments that call routines below an aggregation, which cannot wait for them.
-    pub(in crate::binder) fn routines_first(
-        &mut self,
-        rel: Rel,
-        groups: &mut [(Col, Expr)],
-        aggregates: &mut [(Col, AggregateCall)],
-    ) -> Rel {
-        let (mut filters, mut values) = (Vec::new(), Vec::new());
-        for (_, key) in groups.iter_mut().filter(|(_, key)| key.calls_routine()) {
-            *key = self.computed(key.clone(), &mut values).expr();
-        }
-        for (_, call) in aggregates {
-            if let Some(filter) = call.filter.as_mut().filter(|filter| filter.calls_routine()) {
-                *filter = self.computed(filter.clone(), &mut filters).expr();
-            }
-            let parts = call.args.iter_mut().chain(call.order_by.iter_mut().map(|key| &mut key.expr));
-            for part in parts.filter(|part| part.calls_routine()) {
-                let value = match &call.filter {
-                    None => part.clone(),
-                    Some(filter) => Expr::Case {
-                        branches: vec![(filter.clone(), part.clone())],
-                        otherwise: None,
-                        ty: part.ty().clone(),
-                    },
-                };
-                *part = self.computed(value, &mut values).expr();
-            }
-        }
-        [filters, values].into_iter().fold(rel, crate::binder::query::select::extended)
     }
 
     /// CALL: a query of one row, whose columns are the outputs.

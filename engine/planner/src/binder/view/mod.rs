@@ -141,6 +141,11 @@ impl Binder<'_> {
         Ok((rel, self.aliased(schema, &table.name, columns, alias)?))
     }
 
+    /// The innermost view whose query is being bound.
+    pub(super) fn open_view(&self) -> Option<TableId> {
+        self.views.open.last().copied()
+    }
+
     /// The query of a view or materialized view. Each of its columns has an id of its own.
     fn expand(&mut self, table: &Arc<Table>) -> Result<Query> {
         let view = table.view.as_deref().ok_or_else(|| Error::internal("a table was taken for a view"))?;

@@ -309,7 +309,7 @@ impl Planner {
         }
         leaf.own = self.lift_constants(std::mem::take(&mut leaf.own))?;
         match rel {
-            Rel::Table { table, columns, alias, lock } if !leaf.own.iter().any(has_subquery) => {
+            Rel::Table { table, columns, alias, lock, .. } if !leaf.own.iter().any(has_subquery) => {
                 leaf.table = Some(self.source(table, columns, alias, lock));
                 Ok((leaf, None))
             }

@@ -102,7 +102,7 @@ impl Planner {
         let reads_lacking = |condition: &Expr| lacking.iter().any(|(col, _)| columns_of(condition).contains(&col.id));
         let (above, conjuncts): (Vec<Expr>, Vec<Expr>) = conjuncts.iter().cloned().partition(reads_lacking);
         let alias = if parent.alias == parent.table.name { table.name.clone() } else { parent.alias.clone() };
-        let mut rel = Rel::Table { table: table.clone(), columns, alias, lock: parent.lock };
+        let mut rel = Rel::Table { table: table.clone(), columns, alias, lock: parent.lock, view: None };
         if !conjuncts.is_empty() {
             rel = Rel::Filter { input: Box::new(rel), predicate: Expr::and(conjuncts) };
         }

@@ -1,0 +1,67 @@
+//! The query that an aggregate belongs to: the innermost one whose columns its text names, or the one that contains it.
+
+use super::call::Call;
+use crate::binder::Binder;
+use crate::binder::query::aggregate_input::has_effects;
+use crate::binder::query::group::columns_in;
+use crate::plan::collation::Derivation;
+use crate::plan::logical::ColId;
+use crate::plan::{AggregateCall, Expr};
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::BTreeSet;
+
+impl Binder<'_> {
+    /// The column of a bound aggregate, which is added to those of its query.
+    pub(super) fn gather_aggregate(&mut self, bound: AggregateCall, call: &Call<'_>) -> Result<Expr> {
+        let parts = bound.args.iter().chain(&bound.filter).chain(bound.order_by.iter().map(|key| &key.expr));
+        let home = self.home_of(parts, call)?;
+        let Some(aggregates) = self.levels.get(home).and_then(|level| level.aggregates.as_ref()) else {
+            let clause = self.levels.get(home).map_or("FROM", |level| level.clause);
+            let message = format!("aggregate functions are not allowed in {clause}");
+            return self.fail(SqlState::GROUPING_ERROR, message, call.span);
+        };
+        let is_own = bound.args.iter().any(has_effects) && self.levels[home].has_own_calls();
+        if let Some((col, _)) = aggregates.iter().find(|(_, known)| !is_own && *known == bound) {
+            self.written_columns.borrow_mut().push(col.id);
+            return Ok(col.expr());
+        }
+        let col = self.new_col(Derivation::of(&bound.args).carried_by(&bound.ty));
+        if let Some(aggregates) = self.levels[home].aggregates.as_mut() {
+            aggregates.push((col.clone(), bound));
+        }
+        self.written_columns.get_mut().push(col.id);
+        Ok(col.expr())
+    }
+
+    /// The index in `levels` of the query that an aggregate belongs to.
+    pub(super) fn home_of<'e>(&self, parts: impl Iterator<Item = &'e Expr>, call: &Call<'_>) -> Result<usize> {
+        let (mut read, span) = (Vec::new(), call.span);
+        parts.for_each(|part| columns_in(part, &mut |id, _| read.push(id)));
+        let written: BTreeSet<ColId> = self.written_columns.borrow()[call.first_written..].iter().copied().collect();
+        // The columns that are read only by a WITH query from around the call do not decide.
+        let (indirect, read): (Vec<ColId>, Vec<ColId>) =
+            read.into_iter().partition(|id| !written.contains(id) && self.is_read_by_cte(*id));
+        let level_of = |id: &ColId| self.levels.iter().rposition(|level| level.makes(*id));
+        let unwritten = read.iter().filter(|id| !written.contains(id));
+        let home = unwritten.chain(&written).filter_map(level_of).max().unwrap_or(self.levels.len().saturating_sub(1));
+        let Some(level) = self.levels.get(home) else { return Ok(home) };
+        if indirect.iter().any(|id| level_of(id) > Some(home) || level.aggregates_hold(*id)) {
+            let message = "outer-level aggregate cannot use a nested CTE";
+            return Err(
+                self.at(Error::unsupported(message, "Move the WITH query into the aggregate's argument."), span)
+            );
+        }
+        if read.iter().any(|id| level.aggregates_hold(*id)) {
+            return self.fail(SqlState::GROUPING_ERROR, "aggregate function calls cannot be nested".into(), span);
+        }
+        if read.iter().any(|id| level.windows.makes(*id)) {
+            let message = "aggregate function calls cannot contain window function calls".to_string();
+            return self.fail(SqlState::GROUPING_ERROR, message, span);
+        }
+        if read.iter().any(|id| level.sets.iter().flatten().any(|(col, ..)| col.id == *id)) {
+            let message = "aggregate function calls cannot contain set-returning function calls".to_string();
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
+        }
+        Ok(home)
+    }
+}
