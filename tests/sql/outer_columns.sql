@@ -443,3 +443,49 @@ SELECT 5
 SELECT (SELECT id) FROM crew a FULL JOIN (VALUES (4)) b (id) USING (id) GROUP BY b.id
 ----
 ERROR 42803: subquery uses ungrouped column "a.id" from outer query
+
+SELECT DISTINCT ON ((SELECT id % 2)) a.id FROM crew a LEFT JOIN (VALUES (1::int8)) b (id) USING (id) GROUP BY a.id ORDER BY (SELECT id % 2), a.id
+----
+id
+2
+1
+SELECT 2
+
+-- The arguments before WITHIN GROUP do not decide the level, and have one value for each group of it.
+
+SELECT (SELECT rank(c.id) WITHIN GROUP (ORDER BY 1)), (SELECT percentile_disc(c.id / 4.0) WITHIN GROUP (ORDER BY 7)) FROM crew c ORDER BY c.id
+----
+rank | percentile_disc
+1 | 7
+2 | 7
+2 | 7
+SELECT 3
+
+SELECT age, (SELECT rank(c.age) WITHIN GROUP (ORDER BY c.id * 20)) FROM crew c GROUP BY age ORDER BY 1
+----
+age | rank
+30 | 2
+40 | 1
+SELECT 2
+
+SELECT (SELECT rank(c.age) WITHIN GROUP (ORDER BY c.id)) FROM crew c
+----
+ERROR 42803: column "c.age" must appear in the GROUP BY clause or be used in an aggregate function
+POSITION: 21
+
+SELECT (SELECT rank(d.id) WITHIN GROUP (ORDER BY c.id) FROM crew d) FROM crew c
+----
+ERROR 42803: outer-level aggregate cannot contain a lower-level variable in its direct arguments
+POSITION: 16
+
+-- differs: Quorate does not have this, and refuses it with 0A000.
+SELECT rank(age) WITHIN GROUP (ORDER BY id) FROM crew GROUP BY ROLLUP (age) ORDER BY 1
+----
+ERROR 0A000: a key of grouping sets before WITHIN GROUP is not supported
+HINT: Write one query for each set, and UNION ALL.
+---- PostgreSQL
+rank  [20]
+2
+3
+4
+SELECT 3

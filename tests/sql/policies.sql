@@ -406,7 +406,7 @@ RESET
 
 -- Views with the same text are different expressions if their owners see different rows.
 
-CREATE TABLE twins (n int); INSERT INTO twins VALUES (1), (2), (3); ALTER TABLE twins ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON twins USING (n = 1); GRANT SELECT ON twins TO ann
+CREATE TABLE twins (n int); INSERT INTO twins VALUES (1), (2), (3); ALTER TABLE twins ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON twins USING (n = 1); GRANT SELECT ON twins TO shut_out
 ----
 CREATE TABLE
 INSERT 0 3
@@ -414,7 +414,7 @@ ALTER TABLE
 CREATE POLICY
 GRANT
 
-CREATE VIEW all_twins AS TABLE twins; CREATE VIEW few_twins AS TABLE twins; ALTER VIEW few_twins OWNER TO ann
+CREATE VIEW all_twins AS TABLE twins; CREATE VIEW few_twins AS TABLE twins; ALTER VIEW few_twins OWNER TO shut_out
 ----
 CREATE VIEW
 CREATE VIEW

@@ -64,3 +64,9 @@ SELECT sum((SELECT draw() + n)), sum((SELECT draw() + n)) FROM generate_series(1
 sum | sum
 2 | 9
 SELECT 1
+
+SELECT array_agg(nextval('drawn') + 100 ORDER BY nextval('drawn') + 100 DESC) FROM generate_series(1, 3)
+----
+array_agg
+{147,146,145}
+SELECT 1

@@ -8,17 +8,23 @@ use crate::plan::collation::Derivation;
 use crate::plan::logical::ColId;
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::tokenizer::Span;
 use std::collections::BTreeSet;
 
 impl Binder<'_> {
     /// The column of a bound aggregate, which is added to those of its query.
     pub(super) fn gather_aggregate(&mut self, bound: AggregateCall, call: &Call<'_>) -> Result<Expr> {
         let parts = bound.args.iter().chain(&bound.filter).chain(bound.order_by.iter().map(|key| &key.expr));
-        let home = self.home_of(parts, call)?;
+        let home = self.home_of(parts, &[], call.first_written, call.span)?;
+        self.gather_at(home, bound, call.span)
+    }
+
+    /// Like [`Self::gather_aggregate`], for the query with this index in `levels`.
+    pub(super) fn gather_at(&mut self, home: usize, bound: AggregateCall, span: Span) -> Result<Expr> {
         let Some(aggregates) = self.levels.get(home).and_then(|level| level.aggregates.as_ref()) else {
             let clause = self.levels.get(home).map_or("FROM", |level| level.clause);
             let message = format!("aggregate functions are not allowed in {clause}");
-            return self.fail(SqlState::GROUPING_ERROR, message, call.span);
+            return self.fail(SqlState::GROUPING_ERROR, message, span);
         };
         let is_own = bound.args.iter().any(has_effects) && self.levels[home].has_own_calls();
         if let Some((col, _)) = aggregates.iter().find(|(_, known)| !is_own && *known == bound) {
@@ -33,13 +39,20 @@ impl Binder<'_> {
         Ok(col.expr())
     }
 
-    /// The index in `levels` of the query that an aggregate belongs to.
-    pub(super) fn home_of<'e>(&self, parts: impl Iterator<Item = &'e Expr>, call: &Call<'_>) -> Result<usize> {
-        let (mut read, span) = (Vec::new(), call.span);
+    /// The index in `levels` of the query that an aggregate belongs to. The text of its `parts` begins at `first_written`.
+    /// The `direct` arguments, those before WITHIN GROUP, do not decide.
+    pub(super) fn home_of<'e>(
+        &self,
+        parts: impl Iterator<Item = &'e Expr>,
+        direct: &[Expr],
+        first_written: usize,
+        span: Span,
+    ) -> Result<usize> {
+        let mut read = Vec::new();
         parts.for_each(|part| columns_in(part, &mut |id, _| read.push(id)));
-        let written: BTreeSet<ColId> = self.written_columns.borrow()[call.first_written..].iter().copied().collect();
+        let written: BTreeSet<ColId> = self.written_columns.borrow()[first_written..].iter().copied().collect();
         // The columns that are read only by a WITH query from around the call do not decide.
-        let (indirect, read): (Vec<ColId>, Vec<ColId>) =
+        let (indirect, mut read): (Vec<ColId>, Vec<ColId>) =
             read.into_iter().partition(|id| !written.contains(id) && self.is_read_by_cte(*id));
         let level_of = |id: &ColId| self.levels.iter().rposition(|level| level.makes(*id));
         let unwritten = read.iter().filter(|id| !written.contains(id));
@@ -50,6 +63,11 @@ impl Binder<'_> {
             return Err(
                 self.at(Error::unsupported(message, "Move the WITH query into the aggregate's argument."), span)
             );
+        }
+        direct.iter().for_each(|arg| columns_in(arg, &mut |id, _| read.push(id)));
+        if !direct.is_empty() && read.iter().any(|id| level_of(id) > Some(home)) {
+            let message = "outer-level aggregate cannot contain a lower-level variable in its direct arguments";
+            return self.fail(SqlState::GROUPING_ERROR, message.into(), span);
         }
         if read.iter().any(|id| level.aggregates_hold(*id)) {
             return self.fail(SqlState::GROUPING_ERROR, "aggregate function calls cannot be nested".into(), span);

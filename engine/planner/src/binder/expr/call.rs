@@ -3,7 +3,9 @@
 use super::collation::from_sort_key;
 use super::functions::{self, Choice};
 use super::operator_schema::comparison_extension;
+use crate::binder::query::aggregate_input::has_effects;
 use crate::binder::query::refuse::SortBy;
+use crate::binder::query::select::holds_constant;
 use crate::binder::stored::notes::RowPlace;
 use crate::binder::{Binder, scope};
 use crate::catalog::acl::Rights;
@@ -272,6 +274,7 @@ impl Binder<'_> {
         for SortBy { expr, descending, nulls_first } in &call.order_by {
             let expr = self.expr(expr)?;
             let expr = self.decided(expr)?;
+            self.needs_literals(has_effects(&expr) && holds_constant(&expr))?;
             order_by.push(SortKey { expr, descending: *descending, nulls_first: *nulls_first });
         }
         let filter = match call.filter {

@@ -24,9 +24,7 @@ impl Binder<'_> {
             );
         }
         let direct = self.args(call)?;
-        if let Some(level) = self.levels.last_mut() {
-            level.per_group.extend(direct.iter().cloned());
-        }
+        let first_written = self.written_columns.borrow().len();
         let mut keys = Vec::with_capacity(order_by.len());
         for key in self.sort_by(order_by)? {
             keys.push(SortKey {
@@ -39,13 +37,17 @@ impl Binder<'_> {
             .filter
             .map(|it| self.expr(it).and_then(|bound| self.condition(bound, "FILTER", call.span)))
             .transpose()?;
+        let home = self.home_of(keys.iter().map(|key| &key.expr).chain(&filter), &direct, first_written, call.span)?;
+        if let Some(level) = self.levels.get_mut(home) {
+            level.per_group.extend(direct.iter().cloned());
+        }
         use WindowFunction::{CumeDist, DenseRank, PercentRank, Rank};
         match (AggregateFunction::named(&call.name), WindowFunction::named(&call.name)) {
             (Some(function), _) if function.is_ordered_set() && keys.len() == 1 => {
-                self.ordered_set(function, direct, keys, filter, call)
+                self.ordered_set(function, direct, keys, filter, home, call)
             }
             (_, Some(rank @ (Rank | DenseRank | PercentRank | CumeDist))) if direct.len() == keys.len() => {
-                self.hypothetical(&rank, direct, keys, filter, call)
+                self.hypothetical(&rank, direct, keys, filter, home, call)
             }
             (Some(function), _) if !function.is_ordered_set() && direct.len() + keys.len() == 1 => {
                 let message = format!("{} is not an ordered-set aggregate, so it cannot have WITHIN GROUP", call.name);
@@ -66,6 +68,7 @@ impl Binder<'_> {
         direct: Vec<Expr>,
         mut order_by: Vec<SortKey>,
         filter: Option<Expr>,
+        home: usize,
         call: &Call<'_>,
     ) -> Result<Expr> {
         let args: Vec<Expr> = order_by.iter().map(|key| key.expr.clone()).chain(direct).collect();
@@ -79,9 +82,13 @@ impl Binder<'_> {
         if function == AggregateFunction::Mode && self.compares_by_keys(&Vec::from_iter(&args), call.span)? {
             return Err(self.at(super::collation::nondeterministic("mode"), call.span));
         }
+        // A key shares its evaluation only with an equal argument. The cast to a float keeps the order.
+        if function == AggregateFunction::PercentileCont && has_effects(&args[0]) {
+            order_by[0].expr = args[0].clone();
+        }
         self.collate_keys(&mut order_by)?;
         let bound = AggregateCall { function, args, distinct: false, order_by, filter, ty, transition: None };
-        self.gather_aggregate(bound, call)
+        self.gather_at(home, bound, call.span)
     }
 
     fn hypothetical(
@@ -90,11 +97,11 @@ impl Binder<'_> {
         direct: Vec<Expr>,
         mut keys: Vec<SortKey>,
         mut filter: Option<Expr>,
+        home: usize,
         call: &Call<'_>,
     ) -> Result<Expr> {
         // The counts read the keys and the filter several times.
         if keys.iter().map(|key| &key.expr).chain(&filter).any(has_effects) {
-            let home = self.home_of(direct.iter().chain(keys.iter().map(|key| &key.expr)).chain(&filter), call)?;
             filter = filter.map(|filter| self.once_per_row(home, filter, None));
             keys.iter_mut().for_each(|key| key.expr = self.once_per_row(home, key.expr.clone(), filter.as_ref()));
         }
@@ -123,7 +130,7 @@ impl Binder<'_> {
                 ty: Type::Int8,
                 transition: None,
             };
-            self.gather_aggregate(count, call)
+            self.gather_at(home, count, call.span)
         };
         let before = count((*rank == WindowFunction::DenseRank).then_some(row), is_before)?;
         Ok(match rank {

@@ -14,13 +14,15 @@ use quorate_types::{Type, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Binder<'_> {
-    /// Groups `rel`, and rewrites the expressions that come after, which begin with the select list.
+    /// Groups `rel`, and rewrites the expressions that come after, which begin with the select list. `per_group` has the
+    /// arguments before WITHIN GROUP, which are only checked.
     pub(super) fn grouped(
         &mut self,
         rel: Rel,
         grouping: Grouping,
         mut aggregates: Vec<(Col, AggregateCall)>,
         mut over: Vec<&mut Expr>,
+        per_group: &mut [Expr],
     ) -> Result<Rel> {
         let Grouping { keys, mut sets, items } = grouping;
         let mut groups: Vec<(Col, Expr)> = Vec::with_capacity(keys.len());
@@ -60,7 +62,8 @@ impl Binder<'_> {
         }
         let fine = |id: usize| !inside.contains(&id) || groups.iter().any(|(col, _)| col.id == id);
         let (mut extra, mut remerged): (Vec<(Col, Expr)>, _) = (Vec::new(), Vec::new());
-        for expr in &mut over {
+        let mut remerged_ids = BTreeMap::new();
+        for expr in over.into_iter().chain(&mut *per_group) {
             replace(expr, &groups, &merged);
             // Subqueries still read the column of FROM.
             for (col, key) in inexact.iter().map(|place| &groups[*place]) {
@@ -76,13 +79,16 @@ impl Binder<'_> {
                 }
             });
             for (hidden, ty) in hidden {
-                let (mut value, col) = (merged[&hidden].clone(), self.new_col(ty));
-                replace(&mut value, &groups, &merged);
-                renumber(expr, &|id| if id == hidden { col.id } else { id });
-                remerged.push((col, value));
+                let shown = *remerged_ids.entry(hidden).or_insert_with(|| {
+                    let (mut value, col) = (merged[&hidden].clone(), self.new_col(ty));
+                    replace(&mut value, &groups, &merged);
+                    remerged.push((col.clone(), value));
+                    col.id
+                });
+                renumber(expr, &|id| if id == hidden { shown } else { id });
             }
             let mut wrong = None;
-            for part in std::iter::once(&**expr).chain(remerged[first..].iter().map(|(_, value)| value)) {
+            for part in std::iter::once(&*expr).chain(remerged[first..].iter().map(|(_, value)| value)) {
                 columns_in(part, &mut |id, ty| match fine(id) {
                     true => {}
                     false if determined.contains(&id) => {
@@ -96,6 +102,17 @@ impl Binder<'_> {
                 return Err(self.ungrouped(id, is_own));
             }
         }
+        // The aggregates read these from the rows, where a key is not NULL for the sets that lack it.
+        let direct = per_group.iter().flat_map(columns_of).collect::<BTreeSet<_>>();
+        let mut read_keys = (0..groups.len()).filter(|place| direct.contains(&groups[*place].0.id));
+        let is_optional = read_keys.any(|place| sets.iter().any(|set| !set.contains(&place)));
+        let hint = "Write one query for each set, and UNION ALL.";
+        self.refuse(
+            is_optional,
+            "a key of grouping sets before WITHIN GROUP",
+            hint,
+            sqlparser::tokenizer::Span::empty(),
+        )?;
         if let Some(notes) = self.notes.borrow_mut().as_mut() {
             notes.by_key.extend(extra.iter().map(|(col, _)| col.id));
         }

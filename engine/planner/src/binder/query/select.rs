@@ -154,11 +154,10 @@ impl Binder<'_> {
                 }))
                 .chain(sets.iter_mut().flat_map(|(_, _, args)| args.iter_mut()))
                 .chain(windows.iter_mut().flat_map(|(window, _)| window.exprs_mut()))
-                .chain(&mut per_group)
                 .collect();
             let per_row = self.levels.last_mut().map(|level| std::mem::take(&mut level.per_row)).unwrap_or_default();
             rel = per_row.into_iter().fold(rel, |rel, value| extended(rel, vec![value]));
-            rel = self.grouped(rel, grouping.unwrap_or_default(), aggregates, over)?;
+            rel = self.grouped(rel, grouping.unwrap_or_default(), aggregates, over, &mut per_group)?;
         }
         if let Some(predicate) = having {
             rel = Rel::Filter { input: Box::new(rel), predicate };
@@ -462,7 +461,7 @@ impl Binder<'_> {
 }
 
 /// Whether an expression contains a literal of the text, as itself or as a parameter.
-pub(super) fn holds_constant(expr: &Expr) -> bool {
+pub(in crate::binder) fn holds_constant(expr: &Expr) -> bool {
     expr.any(&mut |part| matches!(part, Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Subquery(_)))
 }
 
