@@ -478,6 +478,13 @@ SELECT (SELECT rank(d.id) WITHIN GROUP (ORDER BY c.id) FROM crew d) FROM crew c
 ERROR 42803: outer-level aggregate cannot contain a lower-level variable in its direct arguments
 POSITION: 16
 
+SELECT 2 AS two, rank(2) WITHIN GROUP (ORDER BY id) FROM crew GROUP BY ROLLUP (1) ORDER BY 1
+----
+two | rank
+2 | 2
+NULL | 2
+SELECT 2
+
 -- differs: Quorate does not have this, and refuses it with 0A000.
 SELECT rank(age) WITHIN GROUP (ORDER BY id) FROM crew GROUP BY ROLLUP (age) ORDER BY 1
 ----

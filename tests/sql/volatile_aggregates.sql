@@ -70,3 +70,10 @@ SELECT array_agg(nextval('drawn') + 100 ORDER BY nextval('drawn') + 100 DESC) FR
 array_agg
 {147,146,145}
 SELECT 1
+
+SELECT DISTINCT rank(-1) WITHIN GROUP (ORDER BY draw()) AS low, rank(10) WITHIN GROUP (ORDER BY draw()) AS high FROM generate_series(1, 3)
+ORDER BY rank(10) WITHIN GROUP (ORDER BY draw())
+----
+low | high
+1 | 4
+SELECT 1

@@ -154,11 +154,6 @@ impl Level {
         tables.chain(&self.scope.columns).any(|column| column.col.id == id) || self.aggregates_hold(id)
     }
 
-    /// Whether each aggregate in the current clause has its own volatile arguments. A sort key means the column that it repeats.
-    pub(super) fn has_own_calls(&self) -> bool {
-        matches!(self.clause, "SELECT" | "HAVING")
-    }
-
     /// Whether a column is an aggregate of this level.
     pub(super) fn aggregates_hold(&self, id: ColId) -> bool {
         self.aggregates.iter().flatten().any(|(col, _)| col.id == id)

@@ -31,9 +31,9 @@ impl Binder<'_> {
         }
         let origin = |column: &ScopeColumn| self.facts.get(&column.col.id)?.origin;
         let relation = table.columns.iter().find_map(origin)?.0.0;
-        // The value may be a constant, but belongs to the level of its table.
-        self.written_columns.borrow_mut().extend(table.columns.first().map(|column| column.col.id));
         if name == "tableoid" {
+            // The value may be a constant, but belongs to the level of its table.
+            self.written_columns.borrow_mut().extend(table.columns.first().map(|column| column.col.id));
             let partitioned = self.context.catalog.table(TableId(relation)).filter(|it| it.partitioning.is_some());
             let oid = match partitioned {
                 Some(partitioned) => self.partition_oid(partitioned, table),

@@ -50,12 +50,13 @@ impl Binder<'_> {
         [filters, repeated, values].into_iter().fold(rel, extended)
     }
 
-    /// A column with a value that is computed once for each row of the level `home` that passes a filter.
+    /// A column with a value that is computed once for each row of the level `home` that passes a filter. Equal values
+    /// share it, so that ORDER BY finds a call of the select list.
     pub(in crate::binder) fn once_per_row(&mut self, home: usize, value: Expr, filter: Option<&Expr>) -> Expr {
         let Some(level) = self.levels.get(home) else { return value };
         let col_ty = value.derivation().carried_by(value.declared_ty());
         let value = filter.into_iter().fold(value, filtered);
-        if let Some((col, _)) = level.per_row.iter().find(|(_, known)| !level.has_own_calls() && *known == value) {
+        if let Some((col, _)) = level.per_row.iter().find(|(_, known)| *known == value) {
             return col.expr();
         }
         let col = self.new_col(col_ty);

@@ -104,7 +104,8 @@ impl Binder<'_> {
         }
         // The aggregates read these from the rows, where a key is not NULL for the sets that lack it.
         let direct = per_group.iter().flat_map(columns_of).collect::<BTreeSet<_>>();
-        let mut read_keys = (0..groups.len()).filter(|place| direct.contains(&groups[*place].0.id));
+        let is_read = |(col, key): &(Col, Expr)| direct.contains(&col.id) && !columns_of(key).is_empty();
+        let mut read_keys = (0..groups.len()).filter(|place| is_read(&groups[*place]));
         let is_optional = read_keys.any(|place| sets.iter().any(|set| !set.contains(&place)));
         let hint = "Write one query for each set, and UNION ALL.";
         self.refuse(
