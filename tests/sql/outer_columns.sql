@@ -496,3 +496,18 @@ rank  [20]
 3
 4
 SELECT 3
+
+-- ORDER BY after a subquery is the aggregate's in a call, and the subquery's elsewhere.
+
+SELECT array_agg((SELECT c.name) ORDER BY id DESC), json_agg ( ((VALUES (c.age))) ORDER BY age DESC) AS ages FROM crew c
+----
+array_agg | ages
+{Cy,Bo,Ada} | [40, 30, 30]
+SELECT 1
+
+SELECT 3 = ANY ((SELECT id FROM crew) ORDER BY id LIMIT 2) AS a, 3 IN ((SELECT id FROM crew) ORDER BY id DESC LIMIT 1) AS b,
+       ARRAY((SELECT id FROM crew) ORDER BY id DESC), abs(((SELECT id FROM crew) ORDER BY id DESC LIMIT 1))
+----
+a | b | array | abs
+f | t | {3,2,1} | 3
+SELECT 1

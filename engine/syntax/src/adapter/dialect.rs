@@ -349,10 +349,19 @@ fn begins_unusual_query(parser: &Parser<'_>, ahead: usize) -> bool {
     let goes_on =
         |word| matches!(word, K::UNION | K::INTERSECT | K::EXCEPT | K::ORDER | K::LIMIT | K::OFFSET | K::FETCH);
     match rest.next().map(keyword) {
+        // In `array_agg((SELECT a) ORDER BY b)` the order is the aggregate's.
+        Some(K::ORDER) if ahead == 0 && opens_call(parser) => false,
         // SUBSTRING has a FOR too.
         Some(K::FOR) => matches!(rest.next().map(keyword), Some(K::UPDATE | K::SHARE)),
         word => word.is_some_and(goes_on),
     }
+}
+
+/// Whether the parenthesis that was read last follows the name of a function.
+fn opens_call(parser: &Parser<'_>) -> bool {
+    let mut before = (0..parser.index()).rev().map(|at| parser.token_at(at)).filter(|found| is_significant(found));
+    let is_name = |name: &Token| matches!(name, Token::Word(_)) && !is_quantifier(name) && keyword(name) != K::IN;
+    before.nth(1).is_some_and(|found| is_name(&found.token))
 }
 
 fn subquery(parser: &mut Parser<'_>) -> Parsed<Expr> {

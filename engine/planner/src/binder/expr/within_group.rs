@@ -7,7 +7,7 @@
 
 use super::call::Call;
 use crate::binder::Binder;
-use crate::binder::query::aggregate_input::has_effects;
+use crate::binder::query::aggregate_input::{as_written, has_effects};
 use crate::plan::window::WindowFunction;
 use crate::plan::{AggregateCall, AggregateFunction, CompareOp, Expr, Operator, SortKey};
 use quorate_types::error::{Result, SqlState};
@@ -103,7 +103,9 @@ impl Binder<'_> {
         // The counts read the keys and the filter several times.
         if keys.iter().map(|key| &key.expr).chain(&filter).any(has_effects) {
             filter = filter.map(|filter| self.once_per_row(home, filter, None));
-            keys.iter_mut().for_each(|key| key.expr = self.once_per_row(home, key.expr.clone(), filter.as_ref()));
+            for key in keys.iter_mut().map(|key| as_written(&mut key.expr)) {
+                *key = self.once_per_row(home, key.clone(), filter.as_ref());
+            }
         }
         let fields = keys.iter().map(|key| self.equality_key(key.expr.clone())).collect::<Result<_>>()?;
         let row = Expr::Row { fields, ty: Type::Record };

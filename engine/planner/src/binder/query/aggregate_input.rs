@@ -72,7 +72,7 @@ fn filtered(value: Expr, filter: &Expr) -> Expr {
 }
 
 /// An argument or a sort key without the casts and collations that the binder has put around it.
-fn as_written(mut expr: &mut Expr) -> &mut Expr {
+pub(in crate::binder) fn as_written(mut expr: &mut Expr) -> &mut Expr {
     loop {
         let is_wrapper = match &*expr {
             Expr::Cast { kind, .. } => *kind == CastKind::Implicit || expr.as_collate().is_some(),
