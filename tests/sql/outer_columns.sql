@@ -511,3 +511,12 @@ SELECT 3 = ANY ((SELECT id FROM crew) ORDER BY id LIMIT 2) AS a, 3 IN ((SELECT i
 a | b | array | abs
 f | t | {3,2,1} | 3
 SELECT 1
+
+-- differs: PostgreSQL needs a second pair of parentheses.
+SELECT abs((SELECT id FROM crew) ORDER BY id DESC LIMIT 1)
+----
+abs
+3
+SELECT 1
+---- PostgreSQL
+ERROR 42601

@@ -77,3 +77,12 @@ ORDER BY rank(10) WITHIN GROUP (ORDER BY draw())
 low | high
 1 | 4
 SELECT 1
+
+SELECT setval('drawn', 1); SELECT rank(4) WITHIN GROUP (ORDER BY nextval('drawn')), rank(5) WITHIN GROUP (ORDER BY nextval('drawn')) FROM generate_series(1, 3)
+----
+setval
+1
+SELECT 1
+rank | rank
+2 | 2
+SELECT 1

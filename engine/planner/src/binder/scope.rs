@@ -7,6 +7,7 @@
 //! A bare name is looked for among `columns`, a qualified one in `tables`; then one level further out.
 
 use super::expr::window::Windows;
+use super::expr::within_group::Hypothetical;
 use super::{Binder, ColumnFacts};
 use crate::catalog::acl::Rights;
 use crate::catalog::stored::Name;
@@ -126,6 +127,8 @@ pub(super) struct Level {
     pub(super) per_group: Vec<Expr>,
     /// Values for its aggregates that are computed once for each row. Each may read those before it.
     pub(super) per_row: Vec<(Col, Expr)>,
+    /// The hypothetical ranks that have such values, with their results.
+    pub(super) volatile_ranks: Vec<(Hypothetical, Expr)>,
     /// In the outermost level: the shapes of the WITH queries in its subqueries, each with the normalized query.
     pub(super) cte_shapes: Vec<(usize, Query)>,
 }
@@ -140,6 +143,7 @@ impl Level {
             windows: Windows::default(),
             per_group: Vec::new(),
             per_row: Vec::new(),
+            volatile_ranks: Vec::new(),
             cte_shapes: Vec::new(),
         }
     }
@@ -152,6 +156,11 @@ impl Level {
     pub(super) fn makes(&self, id: ColId) -> bool {
         let tables = self.scope.tables.iter().flat_map(|table| &table.columns);
         tables.chain(&self.scope.columns).any(|column| column.col.id == id) || self.aggregates_hold(id)
+    }
+
+    /// Whether each aggregate in the current clause has its own volatile arguments. A sort key means the column that it repeats.
+    pub(super) fn has_own_calls(&self) -> bool {
+        matches!(self.clause, "SELECT" | "HAVING")
     }
 
     /// Whether a column is an aggregate of this level.

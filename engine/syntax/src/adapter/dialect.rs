@@ -349,8 +349,8 @@ fn begins_unusual_query(parser: &Parser<'_>, ahead: usize) -> bool {
     let goes_on =
         |word| matches!(word, K::UNION | K::INTERSECT | K::EXCEPT | K::ORDER | K::LIMIT | K::OFFSET | K::FETCH);
     match rest.next().map(keyword) {
-        // In `array_agg((SELECT a) ORDER BY b)` the order is the aggregate's.
-        Some(K::ORDER) if ahead == 0 && opens_call(parser) => false,
+        // In `array_agg((SELECT a) ORDER BY b)` the order is the aggregate's, which takes no LIMIT.
+        Some(K::ORDER) if ahead == 0 && opens_call(parser) => is_limited(rest),
         // SUBSTRING has a FOR too.
         Some(K::FOR) => matches!(rest.next().map(keyword), Some(K::UPDATE | K::SHARE)),
         word => word.is_some_and(goes_on),
@@ -362,6 +362,25 @@ fn opens_call(parser: &Parser<'_>) -> bool {
     let mut before = (0..parser.index()).rev().map(|at| parser.token_at(at)).filter(|found| is_significant(found));
     let is_name = |name: &Token| matches!(name, Token::Word(_)) && !is_quantifier(name) && keyword(name) != K::IN;
     before.nth(1).is_some_and(|found| is_name(&found.token))
+}
+
+/// Whether LIMIT, OFFSET or FETCH comes before the parenthesis that closes the current one.
+fn is_limited<'t>(rest: impl Iterator<Item = &'t Token>) -> bool {
+    let (mut depth, mut is_name) = (0, false);
+    for token in rest {
+        match token {
+            Token::LParen => depth += 1,
+            Token::RParen if depth == 0 => break,
+            Token::RParen => depth -= 1,
+            // After a dot these words are names.
+            Token::Word(_) if depth == 0 && !is_name && matches!(keyword(token), K::LIMIT | K::OFFSET | K::FETCH) => {
+                return true;
+            }
+            _ => {}
+        }
+        is_name = *token == Token::Period;
+    }
+    false
 }
 
 fn subquery(parser: &mut Parser<'_>) -> Parsed<Expr> {

@@ -26,8 +26,7 @@ impl Binder<'_> {
             let message = format!("aggregate functions are not allowed in {clause}");
             return self.fail(SqlState::GROUPING_ERROR, message, span);
         };
-        // Each call has its own volatile arguments, but a sort key means the column that it repeats.
-        let is_own = bound.args.iter().any(has_effects) && matches!(self.levels[home].clause, "SELECT" | "HAVING");
+        let is_own = bound.args.iter().any(has_effects) && self.levels[home].has_own_calls();
         if let Some((col, _)) = aggregates.iter().find(|(_, known)| !is_own && *known == bound) {
             self.written_columns.borrow_mut().push(col.id);
             return Ok(col.expr());

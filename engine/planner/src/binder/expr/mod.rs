@@ -31,7 +31,7 @@ mod system_column;
 pub(super) mod whole_row;
 pub(super) mod window;
 mod window_frame;
-mod within_group;
+pub(super) mod within_group;
 mod written_operator;
 
 pub(super) use conditional::symmetric_bound;

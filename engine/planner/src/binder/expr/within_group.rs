@@ -14,6 +14,15 @@ use quorate_types::error::{Result, SqlState};
 use quorate_types::{CastKind, Type, Value};
 use sqlparser::ast;
 
+/// A call that asks for the rank of the row `direct`.
+#[derive(Clone, Debug, PartialEq)]
+pub(in crate::binder) struct Hypothetical {
+    rank: WindowFunction,
+    direct: Vec<Expr>,
+    keys: Vec<SortKey>,
+    filter: Option<Expr>,
+}
+
 impl Binder<'_> {
     pub(in crate::binder) fn within_group(&mut self, call: &Call<'_>, order_by: &[ast::OrderByExpr]) -> Result<Expr> {
         if call.distinct || !call.order_by.is_empty() {
@@ -47,7 +56,7 @@ impl Binder<'_> {
                 self.ordered_set(function, direct, keys, filter, home, call)
             }
             (_, Some(rank @ (Rank | DenseRank | PercentRank | CumeDist))) if direct.len() == keys.len() => {
-                self.hypothetical(&rank, direct, keys, filter, home, call)
+                self.hypothetical(Hypothetical { rank, direct, keys, filter }, home, call)
             }
             (Some(function), _) if !function.is_ordered_set() && direct.len() + keys.len() == 1 => {
                 let message = format!("{} is not an ordered-set aggregate, so it cannot have WITHIN GROUP", call.name);
@@ -91,22 +100,29 @@ impl Binder<'_> {
         self.gather_at(home, bound, call.span)
     }
 
-    fn hypothetical(
-        &mut self,
-        rank: &WindowFunction,
-        direct: Vec<Expr>,
-        mut keys: Vec<SortKey>,
-        mut filter: Option<Expr>,
-        home: usize,
-        call: &Call<'_>,
-    ) -> Result<Expr> {
-        // The counts read the keys and the filter several times.
-        if keys.iter().map(|key| &key.expr).chain(&filter).any(has_effects) {
-            filter = filter.map(|filter| self.once_per_row(home, filter, None));
-            for key in keys.iter_mut().map(|key| as_written(&mut key.expr)) {
-                *key = self.once_per_row(home, key.clone(), filter.as_ref());
-            }
+    /// The counts read the keys and the filter several times, so volatile ones become columns first.
+    fn hypothetical(&mut self, written: Hypothetical, home: usize, call: &Call<'_>) -> Result<Expr> {
+        let is_volatile = written.keys.iter().map(|key| &key.expr).chain(&written.filter).any(has_effects);
+        let Some(level) = self.levels.get(home).filter(|_| is_volatile) else {
+            return self.counted_rank(written, home, call);
+        };
+        if let Some((_, value)) =
+            level.volatile_ranks.iter().find(|(known, _)| !level.has_own_calls() && *known == written)
+        {
+            return Ok(value.clone());
         }
+        let mut stable = written.clone();
+        stable.filter = stable.filter.map(|filter| self.once_per_row(home, filter, None));
+        for key in stable.keys.iter_mut().map(|key| as_written(&mut key.expr)) {
+            *key = self.once_per_row(home, key.clone(), stable.filter.as_ref());
+        }
+        let value = self.counted_rank(stable, home, call)?;
+        self.levels[home].volatile_ranks.push((written, value.clone()));
+        Ok(value)
+    }
+
+    fn counted_rank(&mut self, stable: Hypothetical, home: usize, call: &Call<'_>) -> Result<Expr> {
+        let Hypothetical { rank, direct, keys, filter } = stable;
         let fields = keys.iter().map(|key| self.equality_key(key.expr.clone())).collect::<Result<_>>()?;
         let row = Expr::Row { fields, ty: Type::Record };
         let mut branches = Vec::with_capacity(keys.len());
@@ -117,7 +133,7 @@ impl Binder<'_> {
                 branches.push(comes_first(key, &own, &value));
             }
         }
-        let otherwise = Some(Box::new(Expr::bool(*rank == WindowFunction::CumeDist)));
+        let otherwise = Some(Box::new(Expr::bool(rank == WindowFunction::CumeDist)));
         let is_before = Expr::Case { branches, otherwise, ty: Type::Bool };
         let is_before = Some(Expr::and(filter.iter().cloned().chain([is_before]).collect()));
         let mut count = |distinct: Option<Expr>, filter: Option<Expr>| {
@@ -134,7 +150,7 @@ impl Binder<'_> {
             };
             self.gather_at(home, count, call.span)
         };
-        let before = count((*rank == WindowFunction::DenseRank).then_some(row), is_before)?;
+        let before = count((rank == WindowFunction::DenseRank).then_some(row), is_before)?;
         Ok(match rank {
             WindowFunction::CumeDist => ratio(plus_one(before), plus_one(count(None, filter)?)),
             WindowFunction::PercentRank => {

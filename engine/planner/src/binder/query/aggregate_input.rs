@@ -50,17 +50,12 @@ impl Binder<'_> {
         [filters, repeated, values].into_iter().fold(rel, extended)
     }
 
-    /// A column with a value that is computed once for each row of the level `home` that passes a filter. Equal values
-    /// share it, so that ORDER BY finds a call of the select list.
+    /// A column with a value that is computed once for each row of the level `home` that passes a filter.
     pub(in crate::binder) fn once_per_row(&mut self, home: usize, value: Expr, filter: Option<&Expr>) -> Expr {
-        let Some(level) = self.levels.get(home) else { return value };
-        let col_ty = value.derivation().carried_by(value.declared_ty());
-        let value = filter.into_iter().fold(value, filtered);
-        if let Some((col, _)) = level.per_row.iter().find(|(_, known)| *known == value) {
-            return col.expr();
+        let col = self.new_col(value.derivation().carried_by(value.declared_ty()));
+        if let Some(level) = self.levels.get_mut(home) {
+            level.per_row.push((col.clone(), filter.into_iter().fold(value, filtered)));
         }
-        let col = self.new_col(col_ty);
-        self.levels[home].per_row.push((col.clone(), value));
         col.expr()
     }
 }
