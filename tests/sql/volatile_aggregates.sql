@@ -78,11 +78,16 @@ low | high
 1 | 4
 SELECT 1
 
-SELECT setval('drawn', 1); SELECT rank(4) WITHIN GROUP (ORDER BY nextval('drawn')), rank(5) WITHIN GROUP (ORDER BY nextval('drawn')) FROM generate_series(1, 3)
+SELECT setval('drawn', 1);
+SELECT rank(0) WITHIN GROUP (ORDER BY nextval('drawn')), rank(9) WITHIN GROUP (ORDER BY nextval('drawn')) FROM generate_series(1, 3);
+SELECT currval('drawn')
 ----
 setval
 1
 SELECT 1
 rank | rank
-2 | 2
+1 | 4
+SELECT 1
+currval
+7
 SELECT 1
