@@ -42,8 +42,8 @@ use std::sync::atomic::Ordering;
 /// Maximum number of deletions in one entry.
 const ENTRY: usize = 1024;
 
-/// Resets the pending floors when a raise ends or is cancelled.
-struct Raising(Arc<Participant>);
+/// Resets the pending floors when a raise ends, or is cancelled before its entry is proposed.
+pub(super) struct Raising(Arc<Participant>);
 
 impl Drop for Raising {
     fn drop(&mut self) {
@@ -227,11 +227,8 @@ impl Participant {
         for (suffix, floor) in [(HISTORY_FLOOR, floors.history), (ATTEMPT_FLOOR, floors.attempts)] {
             batch.put(Keyspace::Local, keys::local_key(self.range, suffix), floor.0.to_be_bytes().to_vec());
         }
-        let generation = view.descriptor.generation;
-        let entry = Entry::new(generation, batch);
-        let applied = self.propose(entry, move |state| state.floors = floors).await?;
-        drop(raising);
-        match applied {
+        let entry = Entry { raising: Some(raising), ..Entry::new(view.descriptor.generation, batch) };
+        match self.propose(entry, move |state| state.floors = floors).await? {
             Applied::Yes(_) => Ok(()),
             Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
         }

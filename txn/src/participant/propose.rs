@@ -1,5 +1,6 @@
 //! Proposes entries, and cleans up after them even if the caller is cancelled.
 
+use super::collect::Raising;
 use super::service::{Halt, Participant};
 use super::state::{State, WHOLE_RANGE};
 use crate::api::{RecordKey, Reply};
@@ -76,6 +77,8 @@ pub(super) struct Entry {
     pub admin: Option<Admin>,
     /// Held until the outcome is known.
     pub latched: Option<Latched>,
+    /// Likewise: the floors that the entry raises stay pending until then.
+    pub raising: Option<Raising>,
     /// The ID of the versions that the entry writes to the latched keys.
     pub wrote: Option<TxnId>,
     /// Versions of this attempt that others may write on top of as soon as the entry is proposed.
@@ -91,8 +94,8 @@ pub(super) struct Entry {
 impl Entry {
     /// An entry that a request waits for, with nothing latched.
     pub fn new(generation: u64, batch: EntryBatch) -> Entry {
-        let (admin, latched, wrote, open, commits, patient, siblings) = Default::default();
-        Entry { generation, batch, admin, latched, wrote, open, commits, patient, siblings }
+        let (admin, latched, raising, wrote, open, commits, patient, siblings) = Default::default();
+        Entry { generation, batch, admin, latched, raising, wrote, open, commits, patient, siblings }
     }
 }
 
@@ -208,7 +211,7 @@ impl Participant {
 
     async fn carry_out(
         self: Arc<Self>,
-        Entry { mut latched, wrote, patient, .. }: Entry,
+        Entry { mut latched, raising, wrote, patient, .. }: Entry,
         Pending { answer, seen }: Pending,
         applied: impl FnOnce(&mut State) + Send,
     ) -> Outcome {
@@ -232,7 +235,7 @@ impl Participant {
             Outcome::Ambiguous | Outcome::Stopped => self.step_down(),
             _ => {}
         }
-        drop(latched);
+        drop((latched, raising));
         outcome
     }
 }

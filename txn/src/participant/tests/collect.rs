@@ -2,8 +2,10 @@
 
 use super::world::*;
 use crate::api::{Base, Prepare, RecordKey, RegisterState, Reply, Request};
+use crate::participant::state::Floors;
 use crate::record::{header_key, plan_key};
 use crate::{Ballot, TxnId};
+use futures::FutureExt;
 use quorate_storage::keys::ARBITER_PREFIX;
 use quorate_storage::{Keyspace, Span};
 
@@ -240,4 +242,19 @@ async fn a_leader_that_is_cut_off_says_nothing_of_what_may_be_decided_elsewhere(
     assert!(matches!(leader.handle(request.clone()).await, Reply::NotLeader { .. }));
     let next = world.leader(LEFT).await;
     assert!(matches!(next.handle(request).await, Reply::Register(register) if register.is_fast()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_raise_outlives_its_caller() {
+    let world = World::new(3).await;
+    let leader = world.leader(LEFT).await;
+    let (view, early) = (leader.serving().unwrap(), world.read_id());
+    let floors = || Floors { history: world.commit_id(), attempts: TxnId(0) };
+    let (first, second) = (floors(), floors());
+    assert!(leader.raise(&view, first).now_or_never().is_none(), "the entry is in flight");
+    assert!(leader.state.lock().has_history(early).is_err(), "nothing below the floor is admitted meanwhile");
+    world.pause(100).await;
+    assert_eq!(leader.state.lock().floors.history, first.history);
+    leader.raise(&view, second).await.unwrap();
+    assert_eq!(leader.state.lock().floors.history, second.history);
 }
