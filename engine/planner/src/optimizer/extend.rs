@@ -3,8 +3,8 @@
 use super::build::{Built, Planner, Want};
 use super::limit::first_rows;
 use crate::plan::cost;
-use crate::plan::logical::{Col, ColId, Rel, columns_of, subqueries_of};
-use crate::plan::safety::has_subquery;
+use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::safety::{has_effects, has_subquery};
 use crate::plan::{Expr, Node, NodeKind, TableFunction};
 use quorate_types::error::Result;
 use quorate_types::meter;
@@ -115,13 +115,6 @@ impl Planner {
         let kind = NodeKind::ProjectSet { input: Box::new(built.node), functions: slotted };
         self.filter(Built { node: Node { kind, types, rows }, layout, order: built.order }, here)
     }
-}
-
-/// Like [`Expr::has_effects`], with its subqueries.
-fn has_effects(expr: &Expr) -> bool {
-    let mut found = expr.has_effects();
-    subqueries_of(expr, &mut |subquery| found = found || subquery.query.rel.has_effects());
-    found
 }
 
 /// The column that a computed column is a copy of; the column itself if it is none.

@@ -83,6 +83,13 @@ pub(crate) fn has_subquery(expr: &Expr) -> bool {
     expr.any(&mut |part| matches!(part, Expr::Subquery(_)))
 }
 
+/// Like [`Expr::has_effects`], with its subqueries.
+pub(crate) fn has_effects(expr: &Expr) -> bool {
+    let mut found = expr.has_effects();
+    super::logical::subqueries_of(expr, &mut |subquery| found = found || subquery.query.rel.has_effects());
+    found
+}
+
 impl Expr {
     /// Whether it may be evaluated more or less often than the text says. Subqueries are not entered.
     pub fn is_repeatable(&self) -> bool {

@@ -2,10 +2,10 @@
 
 use super::call::Call;
 use crate::binder::Binder;
-use crate::binder::query::aggregate_input::has_effects;
 use crate::binder::query::group::columns_in;
 use crate::plan::collation::Derivation;
 use crate::plan::logical::ColId;
+use crate::plan::safety::has_effects;
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Span;

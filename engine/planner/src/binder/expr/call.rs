@@ -3,7 +3,6 @@
 use super::collation::from_sort_key;
 use super::functions::{self, Choice};
 use super::operator_schema::comparison_extension;
-use crate::binder::query::aggregate_input::has_effects;
 use crate::binder::query::refuse::SortBy;
 use crate::binder::query::select::holds_constant;
 use crate::binder::stored::notes::RowPlace;
@@ -14,6 +13,7 @@ use crate::catalog::extension::overloading;
 use crate::catalog::stored::Name;
 use crate::catalog::system::QUORATE;
 use crate::plan::collation::Derivation;
+use crate::plan::safety::has_effects;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
 use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};

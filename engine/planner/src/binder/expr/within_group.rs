@@ -7,7 +7,8 @@
 
 use super::call::Call;
 use crate::binder::Binder;
-use crate::binder::query::aggregate_input::{as_written, has_effects};
+use crate::binder::query::aggregate_input::as_written;
+use crate::plan::safety::has_effects;
 use crate::plan::window::WindowFunction;
 use crate::plan::{AggregateCall, AggregateFunction, CompareOp, Expr, Operator, SortKey};
 use quorate_types::error::{Result, SqlState};

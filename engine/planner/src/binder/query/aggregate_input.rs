@@ -5,8 +5,8 @@
 
 use super::select::extended;
 use crate::binder::Binder;
-use crate::plan::logical::{Col, Rel, subqueries_of};
-use crate::plan::safety::has_subquery;
+use crate::plan::logical::{Col, Rel};
+use crate::plan::safety::{has_effects, has_subquery};
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::{CastKind, Type};
 
@@ -84,11 +84,4 @@ pub(in crate::binder) fn as_written(mut expr: &mut Expr) -> &mut Expr {
             other => return other,
         };
     }
-}
-
-/// Like [`Expr::has_effects`], in subqueries too.
-pub(in crate::binder) fn has_effects(expr: &Expr) -> bool {
-    let mut found = expr.has_effects();
-    subqueries_of(expr, &mut |subquery| found |= subquery.query.rel.has_effects());
-    found
 }
