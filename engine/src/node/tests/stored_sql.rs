@@ -124,3 +124,14 @@ async fn keys_of_version_4_are_found_and_renewed() {
     db.batch(square).await.unwrap();
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_view_of_version_4_keeps_the_order_of_an_argument() {
+    let directory = tempfile::tempdir().unwrap();
+    let script = "CREATE TABLE t (a int PRIMARY KEY, b int); INSERT INTO t VALUES (1, 2), (2, 1);
+        CREATE FUNCTION f(x int) RETURNS int LANGUAGE sql AS 'SELECT x + 1';
+        CREATE VIEW v AS SELECT abs((SELECT -1) ORDER BY 1), f((SELECT a FROM t LIMIT 1) ORDER BY b)";
+    let node = upgraded(directory.path(), 4, script).await;
+    assert_eq!(node.db().query_one::<(i32, i32)>("SELECT * FROM v", ()).await.unwrap(), (1, 3));
+    node.shutdown().await.unwrap();
+}

@@ -26,9 +26,10 @@ use sqlparser::ast::{BinaryOperator, DateTimeField, Expr, Ident, Interval, Spann
 use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
 use sqlparser::keywords::Keyword as K;
 use sqlparser::parser::{Parser, ParserError};
-use sqlparser::tokenizer::Token;
+use sqlparser::tokenizer::{Span, Token};
 use std::any::TypeId;
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 
 type Parsed<T> = Result<T, ParserError>;
 
@@ -41,11 +42,19 @@ pub(crate) struct Postgres {
     /// expressions.
     outermost: Cell<Option<u8>>,
     pub(crate) extents: RefCell<Extents>,
+    /// The names that began an operand of the form `name((`. Only these may be aggregates, unlike a function in FROM or VALUES.
+    calls: RefCell<BTreeSet<Span>>,
 }
 
 impl Postgres {
     pub(crate) fn new(outermost: Option<u8>) -> Postgres {
-        Postgres { outermost: Cell::new(outermost), extents: RefCell::default() }
+        Postgres { outermost: Cell::new(outermost), extents: RefCell::default(), calls: RefCell::default() }
+    }
+
+    /// Whether the parenthesis that was read last follows a name that may be an aggregate's.
+    fn opens_call(&self, parser: &Parser<'_>) -> bool {
+        let mut before = (0..parser.index()).rev().map(|at| parser.token_at(at)).filter(|found| is_significant(found));
+        before.nth(1).is_some_and(|name| self.calls.borrow().contains(&name.span))
     }
 
     /// Parses a whole expression when sqlparser asks for its first operand, and records its byte range.
@@ -198,8 +207,8 @@ impl Dialect for Postgres {
             // sqlparser would first try to read the constant as the name of a type, which is slow.
             (Token::Number(..) | Token::SingleQuotedString(_) | Token::Placeholder(_), _) => constant,
             // The parentheses belong to ANY or ALL.
-            _ if *last == Token::LParen && begins_unusual_query(parser, 0) => bare_subquery,
-            (Token::LParen, _) if begins_unusual_query(parser, 1) => subquery,
+            _ if *last == Token::LParen && begins_unusual_query(self, parser, 0) => bare_subquery,
+            (Token::LParen, _) if begins_unusual_query(self, parser, 1) => subquery,
             (Token::Tilde | Token::AtSign | Token::PGSquareRoot | Token::PGCubeRoot, _) => prefix_operator,
             (_, K::OPERATOR) if named_symbol(parser).is_some() => other_prefix,
             (_, K::SYMMETRIC | K::ASYMMETRIC) if keyword(last) == K::BETWEEN => lower_bound,
@@ -210,6 +219,10 @@ impl Dialect for Postgres {
             (_, K::INTERVAL) if !begins_interval(token(parser, 1)) => column,
             (_, K::EXISTS | K::STRUCT | K::TRIM) if *token(parser, 1) != Token::LParen => column,
             _ if is_other_operator(next) && *next != Token::DoubleExclamationMark => other_prefix,
+            (Token::Word(_), _) if begins_call_of_group(parser) => {
+                self.calls.borrow_mut().insert(parser.peek_token_ref().span);
+                return None;
+            }
             _ => return None,
         };
         Some(rule(parser))
@@ -320,7 +333,7 @@ fn begins_interval(token: &Token) -> bool {
 
 /// Whether a query that sqlparser would take for an expression begins `ahead` tokens from here. It recognizes only
 /// SELECT and WITH.
-fn begins_unusual_query(parser: &Parser<'_>, ahead: usize) -> bool {
+fn begins_unusual_query(dialect: &Postgres, parser: &Parser<'_>, ahead: usize) -> bool {
     let begins_rows = |at: usize| match keyword(token(parser, at)) {
         // `values` may be the name of a column.
         K::VALUES => *token(parser, at + 1) == Token::LParen,
@@ -349,26 +362,34 @@ fn begins_unusual_query(parser: &Parser<'_>, ahead: usize) -> bool {
     let goes_on =
         |word| matches!(word, K::UNION | K::INTERSECT | K::EXCEPT | K::ORDER | K::LIMIT | K::OFFSET | K::FETCH);
     match rest.next().map(keyword) {
-        // In `array_agg((SELECT a) ORDER BY b)` the order is the aggregate's, which takes no LIMIT.
-        Some(K::ORDER) if ahead == 0 && opens_call(parser) => is_limited(rest),
+        // In `array_agg((SELECT a) ORDER BY b)` the order is the aggregate's, which takes no LIMIT. The binder gives it back
+        // to the subquery if the function is no aggregate.
+        Some(K::ORDER) if ahead == 0 && dialect.opens_call(parser) => is_limited(rest),
         // SUBSTRING has a FOR too.
         Some(K::FOR) => matches!(rest.next().map(keyword), Some(K::UPDATE | K::SHARE)),
         word => word.is_some_and(goes_on),
     }
 }
 
-/// Whether the parenthesis that was read last follows the name of a function.
-fn opens_call(parser: &Parser<'_>) -> bool {
-    let mut before = (0..parser.index()).rev().map(|at| parser.token_at(at)).filter(|found| is_significant(found));
-    let is_name = |name: &Token| matches!(name, Token::Word(_)) && !is_quantifier(name) && keyword(name) != K::IN;
-    before.nth(1).is_some_and(|found| is_name(&found.token))
+/// Whether `name((` comes next, and the name may be that of an aggregate.
+fn begins_call_of_group(parser: &Parser<'_>) -> bool {
+    let is_syntax = |name: &Token| {
+        is_quantifier(name) || matches!(keyword(name), K::CAST | K::OVERLAY | K::POSITION | K::ROW | K::TRIM)
+    };
+    *token(parser, 1) == Token::LParen
+        && *token(parser, 2) == Token::LParen
+        && (parser.get_current_token().token == Token::Period || !is_syntax(token(parser, 0)))
 }
 
-/// Whether LIMIT, OFFSET or FETCH comes before the parenthesis that closes the current one.
+/// Whether LIMIT, OFFSET, FETCH or a locking clause comes before the parenthesis that closes the current one.
 fn is_limited<'t>(rest: impl Iterator<Item = &'t Token>) -> bool {
     let (mut depth, mut is_name) = (0, false);
-    for token in rest {
+    let mut rest = rest.peekable();
+    while let Some(token) = rest.next() {
+        let locks = keyword(token) == K::FOR
+            && rest.peek().is_some_and(|next| matches!(keyword(next), K::UPDATE | K::SHARE | K::NO | K::KEY));
         match token {
+            _ if depth == 0 && locks => return true,
             Token::LParen => depth += 1,
             Token::RParen if depth == 0 => break,
             Token::RParen => depth -= 1,

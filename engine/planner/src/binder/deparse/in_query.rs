@@ -51,6 +51,9 @@ impl Binder<'_> {
                 let E::Subquery(query) = strip(right) else { return Ok(None) };
                 self.shown_against(left, symbol, word, query)?
             }
+            E::Function(function) if let Some(plain) = self.with_sorted_argument(function)? => {
+                return self.shown(&E::Function(plain)).map(Some);
+            }
             E::Function(function) => match self.shown_with_clauses(function)? {
                 Some(tree) => tree,
                 None => return Ok(None),

@@ -159,6 +159,9 @@ impl Binder<'_> {
                 Ok((self.shown_array(&array.elem, target)?, ty))
             }
             E::CompoundFieldAccess { root, access_chain } => self.shown_parts(root, access_chain),
+            E::Function(function) if let Some(plain) = self.with_sorted_argument(function)? => {
+                self.shown(&E::Function(plain))
+            }
             E::Function(function) => self.shown_call(function, expr),
             E::Prefixed { prefix, value } if let Some(mut name) = crate::parser::prefix_operator_name(prefix) => {
                 let Expr::Call { function, args, ty } = self.expr(expr)? else { return Err(without_form()) };

@@ -49,6 +49,9 @@ impl Binder<'_> {
                 _ => Err(Error::new(SqlState::SYNTAX_ERROR, "a subquery cannot be an argument list")),
             };
         }
+        if let Some(plain) = self.with_sorted_argument(function)? {
+            return self.function(&plain);
+        }
         let call = self.call_parts(function)?;
         if !call.bare
             && function.over.is_none()

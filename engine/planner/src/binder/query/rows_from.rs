@@ -3,6 +3,7 @@
 use super::from::Source;
 use super::refuse::Alias;
 use crate::binder::Binder;
+use crate::binder::routine::sorted_argument::sort_argument;
 use crate::binder::scope::ScopeColumn;
 use crate::parser::MAX_ROWS_FROM;
 use crate::plan::logical::Rel;
@@ -18,7 +19,9 @@ impl Binder<'_> {
         alias: Option<&Alias>,
         ordinality: bool,
     ) -> Result<Source> {
-        let calls = calls.iter().map(plain_call).collect::<Result<Vec<_>>>()?;
+        let sorted: Vec<_> = calls.iter().map(sorted_call).collect();
+        let calls = calls.iter().zip(&sorted).map(|(call, sorted)| plain_call(sorted.as_ref().unwrap_or(call)));
+        let calls = calls.collect::<Result<Vec<_>>>()?;
         let (name, rest) = match calls.as_slice() {
             [(name, args)] => return self.function_source(name, args, alias, ordinality),
             [(name, _), rest @ ..] if rest.len() < MAX_ROWS_FROM => (*name, rest),
@@ -59,6 +62,12 @@ impl Binder<'_> {
         let number = scope.columns.pop().ok_or_else(|| Error::internal("a function has lost its ordinality"))?;
         Ok((rel, scope.columns, number))
     }
+}
+
+/// An item of the form `f((SELECT a) ORDER BY b)`, with the order inside the argument.
+fn sorted_call(call: &ast::FunctionArg) -> Option<ast::FunctionArg> {
+    let ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ast::Expr::Function(call))) = call else { return None };
+    Some(ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ast::Expr::Function(sort_argument(call)?))))
 }
 
 /// The name and the arguments of a call without further clauses.

@@ -5,6 +5,7 @@
 use super::from::Source;
 use crate::binder::Binder;
 use crate::binder::expr::arguments::positional;
+use crate::binder::routine::sorted_argument::sort_argument;
 use crate::binder::scope::{Level, name_parts};
 use crate::catalog::{Column, Table};
 use crate::parser::Sample;
@@ -65,7 +66,8 @@ impl Binder<'_> {
         if !["system", "bernoulli"].contains(&name.strip_prefix("pg_catalog.").unwrap_or(&name)) {
             return self.fail(SqlState::UNDEFINED_OBJECT, format!("tablesample method {name} does not exist"), span);
         }
-        let percentage = match &method.args {
+        let plain = sort_argument(method);
+        let percentage = match &plain.as_ref().unwrap_or(method).args {
             ast::FunctionArguments::List(list) if list.duplicate_treatment.is_some() || !list.clauses.is_empty() => {
                 return self.fail(SqlState::SYNTAX_ERROR, format!("tablesample method {name} is no aggregate"), span);
             }

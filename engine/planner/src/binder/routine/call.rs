@@ -449,6 +449,8 @@ impl Binder<'_> {
     /// CALL: a query of one row, whose columns are the outputs.
     pub(super) fn call_procedure(&mut self, function: &ast::Function) -> Result<Bound> {
         self.tag = "CALL";
+        let plain = super::sorted_argument::sort_argument(function);
+        let function = plain.as_ref().unwrap_or(function);
         let (call, candidates) = (self.call_parts(function)?, self.routines_named(&function.name)?);
         if call.distinct || call.star || call.filter.is_some() || !call.order_by.is_empty() || function.over.is_some() {
             return self.fail(

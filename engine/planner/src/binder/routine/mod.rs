@@ -6,6 +6,7 @@
 //!   variables  the SQL inside a body                     inline      a simple function as the expression that it returns
 //!   body       the statements of a standard body         aggregate   calls of aggregates; their DDL is in define_aggregate
 //!   inline_set a function that returns rows as its query
+//!   sorted_argument   an ORDER BY in the call of a function that is no aggregate
 //! ```
 
 mod aggregate;
@@ -16,6 +17,7 @@ mod define;
 mod define_aggregate;
 mod inline;
 mod inline_set;
+pub(super) mod sorted_argument;
 mod trigger;
 mod variables;
 
