@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Three nodes of 0.2.0 are upgraded to 0.3.0 and then to this release, node by node, under TPC-C. Passes if orders are entered in each mix
-# of releases, the cluster version rises after each round, and the twelve conditions hold, also in a backup that 0.3.0 has made.
+# Three nodes of 0.2.0 are upgraded to 0.3.0, 0.4.0 and this release, node by node, under TPC-C. Passes if orders are entered in each mix
+# of releases, the cluster version rises after each round, and the twelve conditions hold, also in backups of 0.3.0 and 0.4.0.
 #
 #   QUORATE_RELEASES=FOLDER [QUORATE=PATH] [CLIENTS=3] tests/released/upgrade.sh         binaries.sh fills that folder
 set -euo pipefail
@@ -36,15 +36,20 @@ upgrade() { # PROGRAM
 quorate=${QUORATE_RELEASES:?}/quorate-a69c219
 three_nodes
 "$quorate" bench tpcc init --url "$(url 1)" -w "$warehouses" >/dev/null
-upgrade "$QUORATE_RELEASES/quorate-bb6cd4dd"
-"$quorate" backup "$dir/n1" "$dir/store" --shared
-saved=$(orders 1)
+declare -A saved
+for commit in bb6cd4dd 1aeb4bc3; do
+  upgrade "$QUORATE_RELEASES/quorate-$commit"
+  "$quorate" backup "$dir/n1" "$dir/store-$commit" --shared
+  saved[$commit]=$(orders 1)
+done
 upgrade "$newest"
 
-stop_all
-rm -r "$dir"/n?
-start 1
-"$quorate" restore "$dir/store" "$dir/n1"
-[ "$(orders 1)" = "$saved" ] || fail "the backup has $(orders 1) of $saved orders"
-check
-step 'the twelve conditions hold after both upgrades, and in the backup of 0.3.0'
+for commit in "${!saved[@]}"; do
+  stop_all
+  rm -r "$dir"/n?
+  start 1
+  "$quorate" restore "$dir/store-$commit" "$dir/n1"
+  [ "$(orders 1)" = "${saved[$commit]}" ] || fail "the backup of $commit has $(orders 1) of ${saved[$commit]} orders"
+  check
+done
+step 'the twelve conditions hold after each upgrade, and in the backups of 0.3.0 and 0.4.0'

@@ -1,12 +1,12 @@
 //! Directories that releases filled by their `fill.sql` in `tests/released` and left by `kill -9`, with a prepared transaction,
 //! open whole; their backups restore; and the command keeps their flags.
 
-use crate::runs;
-use crate::servers::{LOOPBACK, Server};
+use super::runs;
+use super::servers::{LOOPBACK, Server};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-fn released(file: &str) -> PathBuf {
+pub fn released(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/released").join(file)
 }
 
@@ -20,7 +20,12 @@ async fn answers(archive: &str, servers: impl FnOnce(&Path) -> Vec<Server>) -> [
     for server in &servers {
         server.answers().await;
     }
-    let asked = Command::new("psql").arg("-XqAtf").arg(data.join("ask.sql")).arg(servers[0].url()).output().unwrap();
+    ask(&servers[0], data)
+}
+
+/// The answers of a server to the `ask.sql` in the folder `data`, and those of its release.
+pub fn ask(server: &Server, data: &Path) -> [String; 2] {
+    let asked = Command::new("psql").arg("-XqAtf").arg(data.join("ask.sql")).arg(server.url()).output().unwrap();
     [[asked.stdout, asked.stderr].concat(), std::fs::read(data.join("answers.txt")).unwrap()]
         .map(|text| String::from_utf8(text).unwrap())
 }
@@ -54,32 +59,45 @@ async fn directories_of_format_2_give_the_answers_of_their_release() {
     assert_eq!(found, expected);
 }
 
-#[tokio::test]
-async fn a_directory_and_a_backup_of_cluster_version_4_give_the_answers_of_their_release() {
+/// Checks the directory of a release, and its backup, whose archive has the folder `store`.
+async fn directory_and_backup(commit: &str, store: &str) {
     if !runs("psql", &["--version"]) || !runs("xz", &["--version"]) {
         return;
     }
     let one = |root: &Path| vec![Server::new(root.join("one"), LOOPBACK)];
-    let [found, expected] = answers("bb6cd4dd/format2-one-node.tar.xz", one).await;
+    let [found, expected] = answers(&format!("{commit}/format2-one-node.tar.xz"), one).await;
     assert_eq!(found, expected);
     let restored = |root: &Path| {
         let mut restore = Command::new(env!("CARGO_BIN_EXE_quorate"));
-        let done = restore.current_dir(root).args(["restore", "store", "one"]).output().unwrap();
+        let done = restore.current_dir(root).args(["restore", store, "one"]).output().unwrap();
         assert!(done.status.success(), "{done:?}");
         one(root)
     };
-    let [found, expected] = answers("bb6cd4dd/backup-store.tar.xz", restored).await;
-    // The backup was made before the transaction was prepared.
+    assert_restored(answers(&format!("{commit}/backup-store.tar.xz"), restored).await);
+}
+
+/// Compares the answers after a restore. The backup was made before the transaction was prepared, and holds no slot.
+pub fn assert_restored([found, expected]: [String; 2]) {
     let (rows, error) = found.trim_end().rsplit_once('\n').unwrap();
     assert!(error.ends_with("prepared transaction with identifier \"left open\" does not exist"), "{error}");
-    assert_eq!(rows, expected.replace("left open\n", "").trim_end());
+    assert_eq!(rows, expected.replace("left open\n", "").replace("outward\n", "").trim_end());
+}
+
+#[tokio::test]
+async fn a_directory_and_a_backup_of_cluster_version_4_give_the_answers_of_their_release() {
+    directory_and_backup("bb6cd4dd", "store").await;
+}
+
+#[tokio::test]
+async fn a_directory_and_a_backup_of_cluster_version_5_give_the_answers_of_their_release() {
+    directory_and_backup("1aeb4bc3", "backup-store").await;
 }
 
 #[test]
 fn the_flags_of_all_releases_are_still_there() {
     let listed = Command::new(released("flags.sh")).arg(env!("CARGO_BIN_EXE_quorate")).output().unwrap();
     let listed = String::from_utf8(listed.stdout).unwrap();
-    for file in ["flags.txt", "a69c219/flags.txt", "bb6cd4dd/flags.txt"] {
+    for file in ["flags.txt", "a69c219/flags.txt", "bb6cd4dd/flags.txt", "1aeb4bc3/flags.txt"] {
         for flag in std::fs::read_to_string(released(file)).unwrap().lines() {
             assert!(listed.lines().any(|line| line == flag), "{flag}");
         }
