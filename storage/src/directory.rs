@@ -9,6 +9,7 @@
 //!   node       small file: the node's id
 //!   cluster    small file: where the other nodes are
 //!   cluster-version   small file: which releases may open the directory
+//!   version-hold      small file: the version that waits for an upgrade to be finalized
 //!   former/    state and log of an earlier node id, until the cluster has removed that id
 //!   kept/      copies of journals while the node starts
 //!    scratch/   spilled writes of open transactions; cleared when the node starts

@@ -14,6 +14,7 @@
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
 //!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
 //!                                   CheckedTopN
+//!   6         0.5.0 and later       -
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -21,7 +22,8 @@
 //!
 //! To add something to what nodes exchange: add a feature under [`NEWEST`], or raise that by one if a release knows it already.
 //! Understand the addition always, and send it only where [`ClusterVersion::has`] says so: nodes learn of a new version one
-//! after the other.
+//! after the other. A node's own files and backups follow the same rule: while an upgrade is held, the previous release may
+//! come back to read them.
 //!
 //! Invariant: the version of a cluster never falls.
 
@@ -31,7 +33,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 /// The version of clusters that have never recorded one.
 pub const OLDEST: u16 = 1;
 /// The newest version that this release knows.
-pub const NEWEST: u16 = 5;
+pub const NEWEST: u16 = 6;
 
 /// Something that older releases do not understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -150,6 +152,8 @@ pub struct ClusterVersion(Arc<Versions>);
 #[derive(Debug)]
 struct Versions {
     known: u16,
+    /// The version to which this node does not agree by itself; 0 if there is none.
+    withheld: AtomicU16,
     required: AtomicU16,
     reached: AtomicU16,
 }
@@ -165,7 +169,8 @@ impl ClusterVersion {
     /// The state of a node whose release knows `known`, in a cluster with these required and reached versions.
     #[must_use]
     pub fn new(known: u16, required: u16, reached: u16) -> ClusterVersion {
-        ClusterVersion(Arc::new(Versions { known, required: required.into(), reached: reached.into() }))
+        let (required, reached) = (required.into(), reached.into());
+        ClusterVersion(Arc::new(Versions { known, withheld: AtomicU16::new(0), required, reached }))
     }
 
     /// Whether all nodes understand the feature. Costs one load.
@@ -190,6 +195,17 @@ impl ClusterVersion {
     #[must_use]
     pub fn known(&self) -> u16 {
         self.0.known
+    }
+
+    /// Makes this node hold the cluster at its present version, until the cluster requires `version`.
+    pub fn withhold(&self, version: u16) {
+        self.0.withheld.store(version.min(self.known()), Ordering::Relaxed);
+    }
+
+    /// The version at which this node holds the cluster, if it does.
+    #[must_use]
+    pub fn held_at(&self) -> Option<u16> {
+        Some(self.required()).filter(|required| *required < self.0.withheld.load(Ordering::Relaxed))
     }
 
     /// Records the versions that the cluster requires and has reached now; older values are ignored.

@@ -17,6 +17,7 @@ pub struct Builder {
     txn_memory: Option<u64>,
     query_memory: Option<u64>,
     query_disk: Option<u64>,
+    holds_version: bool,
     user: String,
     database: String,
 }
@@ -32,6 +33,7 @@ impl Default for Builder {
             txn_memory: None,
             query_memory: None,
             query_disk: None,
+            holds_version: false,
             user,
             database,
         }
@@ -85,6 +87,13 @@ impl Builder {
         Builder { query_disk: Some(bytes), ..self }
     }
 
+    /// Keeps a directory of the previous release readable for that release, until the upgrade is finalized by
+    /// `SELECT quorate.set_cluster_setting('cluster_version', 'newest')`. The directory remembers it.
+    #[must_use]
+    pub fn hold_version(self) -> Builder {
+        Builder { holds_version: true, ..self }
+    }
+
     /// The role that statements run as; `root` by default.
     #[must_use]
     pub fn user(self, user: impl Into<String>) -> Builder {
@@ -118,8 +127,8 @@ impl Builder {
         };
         options.cluster.retention = self.retention;
         let budget = self.max_memory.map_or_else(|| MemoryBudget::of_options(&options), MemoryBudget::of);
-        let node =
-            Node::start_within(options, budget.with(self.cache_bytes, self.query_memory, self.txn_memory)).await?;
+        let budget = budget.with(self.cache_bytes, self.query_memory, self.txn_memory);
+        let node = Node::start_held(options, budget, self.holds_version).await?;
         if let Some(bytes) = self.query_disk {
             node.limit_query_disk(bytes);
         }

@@ -23,6 +23,7 @@ pub struct NodeBuilder {
     cache_bytes: Option<u64>,
     query_memory: Option<u64>,
     txn_memory: Option<u64>,
+    holds_version: bool,
 }
 
 impl Node {
@@ -78,8 +79,9 @@ impl Node {
 
 impl NodeBuilder {
     fn new(options: NodeOptions) -> NodeBuilder {
-        let (token, max_memory, cache_bytes, query_memory, txn_memory) = Default::default();
-        NodeBuilder { options, network: Network::loopback(), token, max_memory, cache_bytes, query_memory, txn_memory }
+        let (token, max_memory, cache_bytes, query_memory, txn_memory, holds_version) = Default::default();
+        let network = Network::loopback();
+        NodeBuilder { options, network, token, max_memory, cache_bytes, query_memory, txn_memory, holds_version }
     }
 
     /// Joins the cluster that made this token. A node that has joined before needs none.
@@ -147,6 +149,12 @@ impl NodeBuilder {
         self
     }
 
+    /// Holds the cluster's version until [`Node::finalize_upgrade`], so that an upgrade to this release can be taken back.
+    #[must_use]
+    pub fn hold_version(self) -> NodeBuilder {
+        NodeBuilder { holds_version: true, ..self }
+    }
+
     /// Starts the node.
     ///
     /// # Errors
@@ -161,6 +169,7 @@ impl NodeBuilder {
             options = options.joining(token);
         }
         let budget = self.max_memory.map_or_else(|| MemoryBudget::of_options(&options), MemoryBudget::of);
-        Node::start_within(options, budget.with(self.cache_bytes, self.query_memory, self.txn_memory)).await
+        let budget = budget.with(self.cache_bytes, self.query_memory, self.txn_memory);
+        Node::start_held(options, budget, self.holds_version).await
     }
 }

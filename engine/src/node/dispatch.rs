@@ -38,6 +38,10 @@ pub(crate) const DEMAND: u16 = 0x010b;
 /// Kind of a call that asks how busy the node is; answered by a `u8`, in percent. Known since `Feature::Demand`.
 pub(crate) const LOAD: u16 = 0x010c;
 
+/// Kind of a call that asks for the newest cluster version that the node's release knows; answered by a `u16`. It is sent
+/// whatever the cluster's version: the empty answer of a release before 0.5.0 shows that it is older.
+pub(crate) const KNOWN_VERSION: u16 = 0x010d;
+
 /// Kind of a call that forwards a client's cancel request: process id and secret, two `i32`. The answer is empty. Only
 /// nodes that know this call give out process ids that lead to them, so older nodes never receive it.
 pub(crate) const CANCEL: u16 = 0x0110;
@@ -181,6 +185,9 @@ impl Handler for Dispatch {
         }
         if message.kind == GREET {
             return self.gate.answer(NodeId(from.0), &message.payload).unwrap_or_default();
+        }
+        if message.kind == KNOWN_VERSION {
+            return codec::encode(&self.store.version().known()).into();
         }
         if message.kind == CANCEL {
             self.cancel(&message.payload);

@@ -163,7 +163,26 @@ impl Node {
     /// # Errors
     /// As [`Node::start`], or the budget is below [`MemoryBudget::LEAST`].
     pub async fn start_within(options: NodeOptions, budget: MemoryBudget) -> Result<Node> {
-        start::start_release(options, budget, quorate_storage::version::NEWEST, Runtime::real()).await
+        Node::start_held(options, budget, false).await
+    }
+
+    /// Like [`Node::start_within`]. With `holds`, the node keeps the cluster's version from rising, so that the previous release
+    /// can come back. Its directory remembers that until [`Node::finalize_upgrade`]. A new cluster has the newest version.
+    ///
+    /// # Errors
+    /// As [`Node::start_within`].
+    pub async fn start_held(options: NodeOptions, budget: MemoryBudget, holds: bool) -> Result<Node> {
+        start::start_release(options, budget, quorate_storage::version::NEWEST, holds, Runtime::real()).await
+    }
+
+    /// Ends the hold of an upgrade on all nodes, and waits for the new cluster version. The previous release cannot come back
+    /// afterwards. Does nothing if the cluster has that version already.
+    ///
+    /// # Errors
+    /// 55000 if a member is down or runs an older release.
+    #[crate::boxed]
+    pub async fn finalize_upgrade(&self) -> Result<()> {
+        self.inner.finalize("newest").await
     }
 
     /// The node's id; 1 is the node that created the cluster.
@@ -179,7 +198,7 @@ impl Node {
     }
 
     /// The cluster's version, which all of its nodes understand. It rises by itself when all of them run a newer
-    /// release.
+    /// release, unless one [holds it](Node::start_held).
     #[must_use]
     pub fn cluster_version(&self) -> u16 {
         self.inner.running.store.version().reached()

@@ -47,6 +47,7 @@ pub(super) struct Facts {
     pub(super) identity: Option<Identity>,
     pub(super) cluster: Cluster,
     pub(super) noted: Option<Noted>,
+    pub(super) withheld: u16,
     pub(super) settings: Values,
     pub(super) names: super::start::storage::Names,
     pub(super) rejoin: Rejoin,
@@ -101,6 +102,12 @@ impl MemoryStorage {
     #[must_use]
     pub fn successor(&self) -> Option<u64> {
         if let Stage::Enrolled { successor, .. } = self.facts.lock().rejoin.stage { Some(successor.0) } else { None }
+    }
+
+    /// Notes a hold, as [`Node::start_held`](super::Node::start_held) does in a release that knows `version`: for simulated nodes.
+    #[doc(hidden)]
+    pub fn withhold(&self, version: u16) {
+        self.facts.lock().withheld = version;
     }
 
     /// Drops engine and log.

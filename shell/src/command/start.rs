@@ -59,6 +59,12 @@ pub struct StartArgs {
     /// Create a cluster although nodes of another one dial this address
     #[arg(long, conflicts_with_all = ["existing", "join"], hide_short_help = true)]
     new: bool,
+    /// Hold the cluster version, so that an upgrade can be taken back
+    ///
+    /// Give it at the first start with a new release. The previous release can then be started again, until you run
+    /// `quorate cluster finalize`. The directory remembers the hold until then.
+    #[arg(long, env = "QUORATE_HOLD_VERSION", hide_short_help = true)]
+    hold_version: bool,
     /// Where SQL clients connect (TCP); beyond loopback they need TLS and a password
     #[arg(long, default_value = "127.0.0.1:7432", env = "QUORATE_SQL_ADDR")]
     sql_addr: SocketAddr,
@@ -351,7 +357,9 @@ async fn run_node(
     signals: &mut Signals,
 ) -> Result<End, Failure> {
     let node = tokio::select! {
-        started = Node::start_within(options, args.budget()) => started.map_err(|error| Failure::of_start(&error))?,
+        started = Node::start_held(options, args.budget(), args.hold_version) => {
+            started.map_err(|error| Failure::of_start(&error))?
+        }
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
     };
     node.known_as(args.name(&node));

@@ -332,6 +332,15 @@ impl World {
         self.start(at).await
     }
 
+    /// Like [`World::replace`], and the node holds the cluster's version.
+    ///
+    /// # Errors
+    /// It does not start.
+    pub async fn replace_held(&self, at: usize, release: u16) -> Result<(), String> {
+        self.files(at).withhold(release);
+        self.replace(at, release).await
+    }
+
     /// Waits until every range has this many voters.
     ///
     /// # Errors

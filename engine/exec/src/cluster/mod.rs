@@ -57,7 +57,7 @@ pub struct NodeStatus {
     pub leases: u64,
     /// The release that the node runs.
     pub version: String,
-    /// The newest cluster version that its release knows.
+    /// The newest cluster version that its release knows, or the one at which it holds an upgrade.
     pub max_cluster_version: u16,
     /// `member`; `draining` before it stops; `leaving` or `dead` if its replicas go to other nodes; `forgotten` if it has
     /// lost data that it had acknowledged.

@@ -4,7 +4,7 @@ use super::census::KnownRange;
 use crate::error::{Error, Result, SqlState};
 use crate::node::dispatch::{CANCEL, DRAIN};
 use crate::node::membership::records::{NodeRecord, Standing};
-use crate::node::membership::{self, version};
+use crate::node::membership::{self, hold, version};
 use crate::node::placement::NodeState;
 use crate::node::placement::preference;
 use crate::node::start::storage::storage_error;
@@ -241,6 +241,9 @@ impl ClusterInfo for Inner {
     }
 
     async fn set_cluster_setting(&self, name: &str, text: &str) -> Result<()> {
+        if name == hold::SETTING {
+            return self.finalize(text).await;
+        }
         if name == preference::NAME {
             return self.set_preference(text).await;
         }

@@ -60,6 +60,7 @@ impl Inner {
     pub(super) async fn find_warnings(&self) -> Result<Vec<Warning>> {
         let mut warnings = self.warnings_of_holds().await?;
         warnings.extend(self.warnings_of_subscriptions().await?);
+        warnings.extend(self.warning_of_held_upgrade().await?);
         if self.running.transport.is_none() {
             return Ok(warnings);
         }

@@ -15,6 +15,7 @@
 //! | `admission.rs` | join tokens, and the admission of a node that presents one |
 //! | `members.rs` | the members as this node last read them, and the state of each |
 //! | `version.rs` | raises the cluster version during a rolling upgrade |
+//! | `hold.rs` | holds it until the upgrade is finalized |
 //! | `gate.rs` | keeps a node whose log is an old copy out of Raft |
 //! | `rejoin.rs` | brings such a node back under a new id |
 //! | `recover.rs` | recovery from a lost quorum |
@@ -70,8 +71,9 @@ macro_rules! transaction {
     }};
 }
 
-// After the macro, which it uses.
+// After the macro, which they use.
 mod admission;
+pub(super) mod hold;
 
 pub use admission::TokenStatus;
 
@@ -261,7 +263,8 @@ impl Membership {
         transaction!(self, |txn| {
             let nodes = roster(txn).await?.admitted;
             if nodes.is_empty() {
-                return Ok(VersionRecord { required: own.known, reached: own.noted });
+                let finalized = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST);
+                return Ok(VersionRecord { required: own.known.max(finalized.required), reached: own.noted });
             }
             let mut told = releases(txn).await?;
             if told.insert(node, own.clone()).as_ref() != Some(own) {

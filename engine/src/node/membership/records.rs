@@ -81,11 +81,11 @@ pub(crate) struct VersionRecord {
 /// A member's announcement of its release. Like that of [`VersionRecord`], its encoding must never change.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ReleaseRecord {
-    /// The newest version that it knows.
+    /// The newest version that it knows, or the one at which it holds the cluster.
     pub(crate) known: u16,
     /// The version that its directory requires of a release that opens it.
     pub(crate) noted: u16,
-    /// The release's display name.
+    /// The release's display name, which ends with [`super::hold::HELD`] during a hold.
     pub(crate) release: String,
 }
 

@@ -15,7 +15,8 @@
 //! was down. In case such releases start on another directory, their connections and joins are refused with an
 //! explanation (`quorate_net::Versions`, [`crate::node::membership`]).
 //!
-//! A member that is down holds the version back until it has run the new release.
+//! A member that is down holds the version back until it has run the new release. So does one that was asked to hold it
+//! ([`super::hold`]).
 //!
 //! Invariant: neither number of the version row ever falls.
 //! Invariant: a node treats a version as reached only after its own directory requires it.
@@ -25,6 +26,7 @@ use crate::error::Result;
 use crate::node::Inner;
 use bincode::{Decode, Encode};
 use quorate_storage::ClusterVersion;
+use quorate_storage::mutation::planted;
 use quorate_storage::version::OLDEST;
 use std::sync::Weak;
 use std::time::Duration;
@@ -75,7 +77,10 @@ fn this_release() -> String {
 
 /// The release record that this node announces.
 pub(in crate::node) fn release(version: &ClusterVersion) -> ReleaseRecord {
-    ReleaseRecord { known: version.known(), noted: version.required(), release: this_release() }
+    match version.held_at().filter(|_| !planted("hold-not-announced")) {
+        Some(held) => ReleaseRecord { known: held, noted: held, release: this_release() + super::hold::HELD },
+        None => ReleaseRecord { known: version.known(), noted: version.required(), release: this_release() },
+    }
 }
 
 /// The release record assumed for a member that has announced nothing.
@@ -111,7 +116,7 @@ pub(in crate::node) async fn rise(node: Weak<Inner>) {
     }
 }
 
-enum Step {
+pub(in crate::node) enum Step {
     /// The cluster has reached all that this release knows, or requires more.
     Done,
     /// The directory now requires a newer version, which must be announced to the others.
@@ -133,7 +138,7 @@ impl Inner {
         self.runtime.timeout(quorate_txn::timing::UNAVAILABLE_AFTER, learned).await;
     }
 
-    async fn look_at_version(&self) -> Result<Step> {
+    pub(in crate::node) async fn look_at_version(&self) -> Result<Step> {
         let version = self.running.store.version();
         let own = release(version);
         let VersionRecord { required, reached } = self.membership.agree(self.id, &own).await?;

@@ -137,12 +137,14 @@ pub(super) enum Net {
 
 type Attach = Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>;
 
-/// Starts a real node as a release that knows cluster versions up to `release`; see the steps in [`super`].
+/// Starts a real node as a release that knows cluster versions up to `release`; see the steps in [`super`]. With
+/// `holds`, the cluster comes to that version only when the upgrade is finalized.
 #[crate::boxed]
 pub(super) async fn start_release(
     mut options: NodeOptions,
     budget: MemoryBudget,
     release: u16,
+    holds: bool,
     runtime: Runtime,
 ) -> Result<Node> {
     budget.check()?;
@@ -154,6 +156,9 @@ pub(super) async fn start_release(
     })?;
     let profile = Profile { settings, locality: options.locality, peers: options.peers, budget };
     let opened = storage::open(options.storage.clone(), Purpose::Node, release, budget, &runtime).await?;
+    if holds {
+        opened.place.withhold(release)?;
+    }
     let (mut known, cluster) = (opened.place.node()?, opened.place.cluster()?);
     if known.is_none() {
         // An interrupted join may have left an identity. So may the first node, but that one starts over.
@@ -230,6 +235,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
         noted => noted.unwrap_or_else(Noted::nothing),
     };
     settings.version = noted.version(known);
+    settings.version.withhold(opened.place.withheld()?);
     let identity = opened.place.identity()?;
     let name = match (&identity, &net) {
         (Some(identity), Some(Net::Quic(_))) => identity::hold_name(identity)?,

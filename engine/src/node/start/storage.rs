@@ -5,6 +5,7 @@
 //!   DIR/cluster    [`Cluster`]: the name, and where the members are, so that they find each other after all had stopped
 //!   DIR/identity/  certificate and key
 //!   DIR/cluster-version   [`Noted`]: what a release must know to open the directory
+//!   DIR/version-hold      the version that waits for an upgrade to be finalized, if a hold was ever asked for
 //!   DIR/cluster-settings  the settings of the cluster as last read, if any are set
 //!   DIR/epoch      [`Epoch`], once a recovery has used the directory
 //!   DIR/rejoin     [`Rejoin`], once the node has lost data that it had acknowledged
@@ -37,6 +38,7 @@ const SETTINGS_FILE: &str = "cluster-settings";
 const NAMES_FILE: &str = "cluster-names";
 const EPOCH_FILE: &str = "epoch";
 const REJOIN_FILE: &str = "rejoin";
+const HOLD_FILE: &str = "version-hold";
 const VERSION_FILE: &str = "cluster-version";
 
 /// How long a node may take to end after its last handle was dropped.
@@ -293,6 +295,25 @@ impl NodeHome {
             NodeHome::Memory(memory) => memory.facts.lock().noted = Some(noted.clone()),
             NodeHome::Directory(directory) => {
                 directory.store(VERSION_FILE, &codec::encode(noted)).map_err(storage_error)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The cluster version to which the node does not agree by itself; 0 if it has never held an upgrade.
+    pub(in crate::node) fn withheld(&self) -> Result<u16> {
+        match self {
+            NodeHome::Memory(memory) => Ok(memory.facts.lock().withheld),
+            NodeHome::Directory(directory) => Ok(load(directory, HOLD_FILE)?.unwrap_or_default()),
+        }
+    }
+
+    pub(in crate::node) fn withhold(&self, version: u16) -> Result<()> {
+        match self {
+            NodeHome::Memory(memory) => memory.withhold(version),
+            NodeHome::Directory(_) if self.withheld()? == version => {}
+            NodeHome::Directory(directory) => {
+                directory.store(HOLD_FILE, &codec::encode(&version)).map_err(storage_error)?;
             }
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Tests of whole nodes. This file has those with corrupt disks and with restarts.
 //!
 //! `aging.rs` tests nodes whose data is older than their process, and `stored_sql.rs` data of earlier cluster versions.
-//! `memory.rs` tests the budget of memory.
+//! `memory.rs` tests the budget of memory, and `hold.rs` a held upgrade.
 
 #[cfg(test)]
 mod stored_sql;
@@ -11,6 +11,9 @@ mod aging;
 
 #[cfg(test)]
 mod memory;
+
+#[cfg(test)]
+mod hold;
 
 use super::{MemoryStorage, Network, Node, NodeOptions, Recovery, Storage};
 use crate::error::{Error, SqlState};

@@ -53,6 +53,7 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
                 "damaged_nodes": health.damaged,
                 "tolerated_failures": health.tolerated,
                 "cluster_version": version,
+                "upgrade_held": nodes.rows.iter().any(|row| holds(&nodes, row)),
                 "backup_age_seconds": backup_age,
                 "warnings": warnings,
                 "text": text,
@@ -99,7 +100,12 @@ async fn number(connection: &mut dyn Connection, sql: &str) -> Option<u16> {
 /// The number of nodes whose release supports a newer cluster version than `version`.
 fn upgraded(nodes: &Rows, version: u16) -> usize {
     let known = |row| field(nodes, row, "max_cluster_version").and_then(|known| known.parse::<u16>().ok());
-    nodes.rows.iter().filter(|row| known(row).is_some_and(|known| known > version)).count()
+    nodes.rows.iter().filter(|row| holds(nodes, row) || known(row).is_some_and(|known| known > version)).count()
+}
+
+/// Whether the node of a row holds an upgrade. It then names the held version as its newest.
+fn holds(nodes: &Rows, row: &crate::client::Row) -> bool {
+    field(nodes, row, "version").is_some_and(|release| release.ends_with("(held)"))
 }
 
 /// Computes the cluster's health from the rows of SHOW NODES and SHOW RANGES.
@@ -171,6 +177,7 @@ mod tests {
         let nodes = rows(&["node_id", "max_cluster_version"], &[&["1", "2"], &["2", "1"], &["3", "2"]]);
         assert_eq!([1, 2].map(|version| upgraded(&nodes, version)), [2, 0]);
         assert_eq!(upgraded(&rows(&["node_id"], &[&["1"]]), 1), 0, "a server that tells of no versions");
+        assert_eq!(upgraded(&rows(&["version"], &[&["0.5.0 (held)"], &["0.4.0"]]), 5), 1);
     }
 
     #[test]

@@ -47,6 +47,7 @@ const REVOKE_EXAMPLES: &str =
     "Examples:\n  quorate cluster token revoke 0k7zykhaj520 ./n1\n  quorate cluster token revoke ID URL";
 
 const DRAIN_EXAMPLES: &str = "Examples:\n  quorate cluster drain 3 ./n1\n  quorate cluster drain 3 URL";
+const FINALIZE_EXAMPLES: &str = "Examples:\n  quorate cluster finalize ./n1\n  quorate cluster finalize URL";
 const SETTINGS_EXAMPLES: &str =
     "Examples:\n  quorate cluster settings ./n1\n  quorate cluster settings --set replication_factor=5 ./n1";
 
@@ -127,6 +128,11 @@ enum What {
         #[command(flatten)]
         query: Query,
     },
+    /// Make an upgrade final that `start --hold-version` has held
+    ///
+    /// Every node must be up and run the new release. The previous release can neither start nor join afterwards.
+    #[command(before_help = FINALIZE_EXAMPLES)]
+    Finalize(Query),
     /// Print the CA certificate with which clients verify servers (sslrootcert)
     #[command(before_help = CA_EXAMPLES)]
     Ca(Query),
@@ -217,7 +223,8 @@ impl What {
     fn query(&self) -> &Query {
         match self {
             What::Status(query) | What::Nodes(query) | What::Ranges(query) | What::Ca(query) => query,
-            What::Settings { query, .. }
+            What::Finalize(query)
+            | What::Settings { query, .. }
             | What::Top { query, .. }
             | What::Drain { query, .. }
             | What::Decommission { query, .. }
@@ -259,6 +266,7 @@ async fn ask(connection: &mut dyn Connection, what: &What, format: Answer, conte
         What::Decommission { node, undo: true, .. } => leave::recommission(connection, *node, context).await,
         What::Decommission { node, wait, .. } => leave::decommission(connection, *node, *wait, context).await,
         What::Remove { node, .. } => leave::remove(connection, *node, context).await,
+        What::Finalize(_) => finalize(connection, format).await,
         What::Ca(_) => {
             let rows = fetch(connection, "SELECT quorate.ca_certificate()").await?;
             print_ca(&rows.into_iter().flatten().next().flatten().unwrap_or_default(), format)
@@ -346,6 +354,26 @@ async fn create(connection: &mut dyn Connection, format: Answer) -> Result<(), F
     match format {
         Answer::Json | Answer::Jsonl => writeln!(out, "{}", json!({"schema": 1, "token": token}))?,
         Answer::Table | Answer::Csv => writeln!(out, "{token}")?,
+    }
+    Ok(())
+}
+
+async fn finalize(connection: &mut dyn Connection, format: Answer) -> Result<(), Failure> {
+    let done = fetch(connection, "SELECT quorate.set_cluster_setting('cluster_version', 'newest')").await;
+    // Servers before 0.5.0 do not know the setting.
+    if done.as_ref().is_err_and(|error| error.sqlstate.as_deref() == Some("42704")) {
+        let message = "the upgrade cannot be finalized: the node that was asked runs an older release";
+        return Err(Failure::new(Exit::Failed, message).with_hint("Start every node with the new release."));
+    }
+    done?;
+    let rows = fetch(connection, "SHOW cluster_version").await?;
+    let version = rows.into_iter().flatten().next().flatten().unwrap_or_default();
+    let mut out = io::stdout().lock();
+    match format {
+        Answer::Json | Answer::Jsonl => {
+            writeln!(out, "{}", json!({"schema": 1, "cluster_version": version.parse::<u16>().ok()}))?;
+        }
+        Answer::Table | Answer::Csv => writeln!(out, "The upgrade is final. The cluster has version {version}.")?,
     }
     Ok(())
 }

@@ -23,4 +23,14 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a leader applies a change of members before its log knows that it is committed",
         finder: Finder::Test("a_change_that_is_applied_unsaved_is_noticed"),
     },
+    Mutation {
+        name: "hold-not-announced",
+        what: "a node that holds an upgrade announces the newest version that it knows",
+        finder: Finder::Test("a_hold_that_is_not_announced_is_noticed"),
+    },
+    Mutation {
+        name: "finalized-by-stale-row",
+        what: "an upgrade is finalized by the release row of a node that was taken back",
+        finder: Finder::Test("finalizing_by_a_stale_row_is_noticed"),
+    },
 ];
