@@ -23,6 +23,8 @@ pub struct Server {
     pub under: Vec<String>,
     /// The server's program.
     pub binary: PathBuf,
+    /// More flags of `start`.
+    pub flags: Vec<&'static str>,
     sql: u16,
     node: u16,
     process: Option<Child>,
@@ -34,8 +36,8 @@ impl Server {
         let (sql, node) = (free_port(ip), free_port(ip));
         // Another build is measured with QUORATE=PATH.
         let binary = std::env::var_os("QUORATE").map_or_else(|| env!("CARGO_BIN_EXE_quorate").into(), PathBuf::from);
-        let under = Vec::new();
-        Server { directory, ip: ip.to_owned(), advertise: None, under, binary, sql, node, process: None }
+        let (under, flags) = (Vec::new(), Vec::new());
+        Server { directory, ip: ip.to_owned(), advertise: None, under, binary, flags, sql, node, process: None }
     }
 
     pub fn with_node_port(mut self, port: u16) -> Server {
@@ -63,7 +65,7 @@ impl Server {
         let mut words = program.to_vec();
         words.extend([self.binary.display().to_string(), "start".to_owned()]);
         let mut command = Command::new(&words[0]);
-        command.args(&words[1..]).arg(&self.directory);
+        command.args(&words[1..]).arg(&self.directory).args(&self.flags);
         command.arg("--sql-addr").arg(format!("{}:{}", self.ip, self.sql));
         command.arg("--node-addr").arg(self.node_address().to_string());
         if let Some(address) = self.advertise {

@@ -1,17 +1,23 @@
-//! A cluster of the last release, upgraded server by server while clients work.
+//! A cluster of the last release, upgraded server by server while clients work, and taken back.
 //!
 //! ```text
 //!   tests/released/binaries.sh target/releases
-//!   QUORATE_RELEASES=$PWD/target/releases cargo test --workspace --test faults upgrade -- --nocapture
+//!   QUORATE_RELEASES=$PWD/target/releases cargo test --workspace faults::upgrade -- --nocapture
 //! ```
 
-use crate::servers::{Cluster, LOOPBACK, Server, postgres, three};
-use crate::workloads::play;
+use super::released::{ask, assert_restored, released};
+use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
+use super::workloads::play;
 use quorate_bench::target::Target;
+use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
-/// The commit of 0.3.0.
-const LAST_RELEASE: &str = "bb6cd4dd";
+/// The commit of 0.4.0.
+const LAST_RELEASE: &str = "1aeb4bc3";
+/// The cluster version of that release.
+const LAST_VERSION: u16 = 5;
+const NEWEST: u16 = LAST_VERSION + 1;
 
 /// The cluster version that the server reports; 1 if its release has none.
 async fn version(server: &Server) -> u16 {
@@ -24,19 +30,28 @@ async fn rises(cluster: &Cluster) {
     for _ in 0..300 {
         let mut reached = 0;
         for server in &cluster.servers {
-            reached += usize::from(version(server).await == 5);
+            reached += usize::from(version(server).await == NEWEST);
         }
         if reached == cluster.servers.len() {
             return;
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    panic!("not all servers have come to version 5:\n{}", cluster.servers[0].log());
+    panic!("not all servers have come to version {NEWEST}:\n{}", cluster.servers[0].log());
+}
+
+/// Ends a server by a signal, and starts another program on its directory.
+async fn replace(server: &mut Server, signal: &str, program: &Path, flags: &[&'static str]) {
+    server.signal(signal);
+    server.ends().await;
+    (server.binary, server.flags) = (program.to_owned(), flags.to_vec());
+    server.start(None);
+    server.answers().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_of_the_last_release_is_upgraded_under_load() {
-    let Some(old) = crate::program_of(LAST_RELEASE) else { return };
+    let Some(old) = super::program_of(LAST_RELEASE) else { return };
     let root = tempfile::tempdir().unwrap();
     let mut servers = three(root.path(), [LOOPBACK; 3]);
     let new = servers[0].binary.clone();
@@ -48,11 +63,7 @@ async fn a_cluster_of_the_last_release_is_upgraded_under_load() {
     let (mut upgraded, before) = (0, version(&cluster.servers[0]).await);
     play(&mut cluster, "list-append", "a server upgraded, and the cluster with the last", async |cluster, _| {
         let Some(server) = cluster.servers.get_mut(upgraded) else { return rises(cluster).await };
-        server.signal("TERM");
-        server.ends().await;
-        server.binary.clone_from(&new);
-        server.start(None);
-        server.answers().await;
+        replace(server, "TERM", &new, &[]).await;
         upgraded += 1;
         if upgraded < 3 {
             assert_eq!(version(&cluster.servers[0]).await, before, "{upgraded} of 3 servers are upgraded");
@@ -76,5 +87,116 @@ async fn a_cluster_of_the_last_release_is_upgraded_under_load() {
     stranger.binary = old;
     stranger.start(Some(&token));
     assert!(!stranger.ends().await.success());
-    assert!(stranger.log().contains("the cluster has come to version 5"), "{}", stranger.log());
+    assert!(stranger.log().contains(&format!("the cluster has come to version {NEWEST}")), "{}", stranger.log());
+}
+
+/// The standard output of a command if it succeeds, and else all that it has printed.
+fn run(command: &mut Command) -> Result<String, String> {
+    let done = command.output().unwrap();
+    let [out, error] = [done.stdout, done.stderr].map(|text| String::from_utf8(text).unwrap());
+    if done.status.success() { Ok(out) } else { Err(out + &error) }
+}
+
+fn psql(server: &Server) -> Command {
+    let mut command = Command::new("psql");
+    command.args(["-XqAt", "-v", "ON_ERROR_STOP=1", "-d"]).arg(server.url());
+    command
+}
+
+fn finalize(program: &Path, through: &Server) -> Result<String, String> {
+    run(Command::new(program).args(["cluster", "finalize"]).arg(through.url()))
+}
+
+async fn upgrade_held(cluster: &mut Cluster, new: &Path) {
+    for server in &mut cluster.servers[..2] {
+        replace(server, "TERM", new, &["--hold-version"]).await;
+    }
+    for (through, reason) in [(0, "node 3 runs an older release"), (2, "was asked runs an older release")] {
+        let refusal = finalize(new, &cluster.servers[through]).unwrap_err();
+        assert!(refusal.contains(reason), "{refusal}");
+    }
+    replace(&mut cluster.servers[2], "TERM", new, &["--hold-version"]).await;
+}
+
+/// Writes every kind of object, large values, deletes and splits, a full and an incremental backup, and a prepared
+/// transaction, as the last release did for its `answers.txt`.
+fn write_broadly(server: &Server, store: &Path) {
+    let back_up = || run(Command::new(&server.binary).arg("backup").arg(&server.directory).arg(store).arg("--shared"));
+    run(psql(server).arg("-f").arg(released(LAST_RELEASE).join("fill.sql"))).unwrap();
+    back_up().unwrap();
+    run(psql(server).args(["-c", "UPDATE app.wide SET n = n + 1 WHERE id = 1"])).unwrap();
+    back_up().unwrap();
+    let prepare = "BEGIN; INSERT INTO parent (name) VALUES ('prepared'); DELETE FROM every_type WHERE id IN (5, 2500);
+        PREPARE TRANSACTION 'left open'";
+    run(psql(server).args(["-c", prepare])).unwrap();
+    let status = run(Command::new(&server.binary).args(["cluster", "status"]).arg(server.url())).unwrap();
+    assert!(status.contains(&format!("held at cluster version {LAST_VERSION} by node 1, node 2, node 3")), "{status}");
+}
+
+/// A clean stop leaves tables for the old release to read, and a kill leaves entries in the log.
+async fn take_back(cluster: &mut Cluster, old: &Path) {
+    for (server, signal) in cluster.servers.iter_mut().zip(["TERM", "KILL", "TERM"]) {
+        replace(server, signal, old, &[]).await;
+    }
+    let first = &cluster.servers[0];
+    let [found, expected] = ask(first, &released(LAST_RELEASE));
+    assert_eq!(found, expected);
+    assert_eq!(run(psql(first).args(["-c", "SELECT count(*) FROM parent WHERE name = 'prepared'"])).unwrap(), "1\n");
+    run(Command::new(old).arg("check").arg(&first.directory)).unwrap();
+    // A node would replace files that it cannot read from its peers, which the answers do not show.
+    for log in cluster.servers.iter().map(Server::log) {
+        assert!(!log.contains("damaged") && !log.contains("lost data"), "{log}");
+    }
+}
+
+/// This test fails if a format changes without a `Feature`: of a message, an entry, a local file or a backup.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_held_upgrade_is_taken_back_under_load_and_then_finalized() {
+    let Some(old) = super::program_of(LAST_RELEASE).filter(|_| super::runs("psql", &["--version"])) else { return };
+    let root = tempfile::tempdir().unwrap();
+    let mut servers = three(root.path(), [LOOPBACK; 3]);
+    let (new, store) = (servers[0].binary.clone(), root.path().join("store"));
+    servers.iter_mut().for_each(|server| server.binary.clone_from(&old));
+    let (mut cluster, mut step) = (Cluster::of(servers).await, 0);
+    play(&mut cluster, "list-append", "a step of: upgrade, take back, upgrade, finalize", async |cluster, _| {
+        assert_eq!(version(&cluster.servers[0]).await, LAST_VERSION, "before step {step}");
+        match step {
+            0 | 2 => upgrade_held(cluster, &new).await,
+            1 => {
+                write_broadly(&cluster.servers[0], &store);
+                take_back(cluster, &old).await;
+            }
+            _ => {
+                for server in cluster.servers.iter().rev() {
+                    let told = finalize(&new, server).unwrap();
+                    assert_eq!(told, format!("The upgrade is final. The cluster has version {NEWEST}.\n"));
+                }
+            }
+        }
+        step += 1;
+    })
+    .await;
+    for server in &mut cluster.servers {
+        server.kill();
+        (server.binary, server.flags) = (old.clone(), Vec::new());
+        server.start(None);
+        assert!(!server.ends().await.success());
+        assert!(server.log().contains(&format!("has come to version {NEWEST}")), "{}", server.log());
+    }
+
+    // The old release restores the backups. That lone node keeps its hold when other commands open its directory.
+    let mut lone = Server::new(root.path().join("restored"), LOOPBACK);
+    run(Command::new(&old).arg("restore").arg(&store).arg(&lone.directory)).unwrap();
+    lone.flags.push("--hold-version");
+    lone.start(None);
+    lone.answers().await;
+    lone.signal("TERM");
+    lone.ends().await;
+    run(Command::new(&new).arg("sql").arg(&lone.directory).args(["-e", "CREATE TABLE later AS SELECT 1 AS a"]))
+        .unwrap();
+    run(Command::new(&new).arg("backup").arg(&lone.directory).arg(root.path().join("second"))).unwrap();
+    (lone.binary, lone.flags) = (old, Vec::new());
+    lone.start(None);
+    lone.answers().await;
+    assert_restored(ask(&lone, &released(LAST_RELEASE)));
 }

@@ -1,7 +1,7 @@
 //! Workloads of the simulator over the wire, while processes are killed and paused: other schedules than simulated ones,
 //! the same checkers.
 
-use crate::servers::{Cluster, LOOPBACK};
+use super::servers::{Cluster, LOOPBACK};
 use quorate_bench::target::Target;
 use quorate_tests::workload::{self, Clients, Outcome, PROTOCOLS};
 use rand::rngs::StdRng;
