@@ -46,7 +46,7 @@ pub mod sql;
 mod subscription;
 
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
-use async_recursion::async_recursion as boxed;
+use quorate_derive::boxed;
 
 #[cfg(feature = "blocking")]
 pub use database::blocking;

@@ -48,7 +48,7 @@ pub mod transaction;
 mod usage;
 
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
-use async_recursion::async_recursion as boxed;
+use quorate_derive::boxed;
 
 pub use api::{LockMode, LockWait};
 pub use bulletin::Listener;

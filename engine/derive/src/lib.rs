@@ -14,8 +14,9 @@
 //!  #[quorate(rename_all = "snake_case")]
 //!  enum State { Open, OnHold }           'open', 'on_hold'
 //! ```
-//! Invariant: only paths below `::quorate` and `::core` are named in what is generated.
+//! Invariant: only paths below `::quorate`, `::core` and `::std` are named in what is generated.
 
+mod boxed;
 mod row;
 mod send_sync;
 mod value;
@@ -46,6 +47,14 @@ pub fn derive_from_value(input: TokenStream) -> TokenStream {
 pub fn derive_into_value(input: TokenStream) -> TokenStream {
     let input = parse_macro_input!(input as DeriveInput);
     value::into_value(&input).unwrap_or_else(syn::Error::into_compile_error).into()
+}
+
+/// For Quorate's own crates: makes an async function return a boxed future.
+#[doc(hidden)]
+#[proc_macro_attribute]
+pub fn boxed(_: TokenStream, input: TokenStream) -> TokenStream {
+    let function = parse_macro_input!(input as boxed::Function);
+    boxed::expand(function).unwrap_or_else(syn::Error::into_compile_error).into()
 }
 
 /// For Quorate's own crates: proves once that a struct is `Send` and `Sync`.

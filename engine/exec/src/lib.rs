@@ -70,7 +70,7 @@ pub mod subscription;
 mod system;
 
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
-use async_recursion::async_recursion as boxed;
+use quorate_derive::boxed;
 
 pub use backup::restore::{IndexKey, Restoration, RowSource, copy_database};
 pub use broadcast::Broadcast;
