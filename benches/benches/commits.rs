@@ -17,6 +17,7 @@
 
 use quorate::Node;
 use quorate_bench::target::{Connection, Embedded, Target as _};
+use quorate_outline::IndirectSort;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -111,7 +112,7 @@ async fn settled(nodes: &[Node]) -> CommitSetup {
 }
 
 fn median(mut values: Vec<f64>) -> f64 {
-    values.sort_by(f64::total_cmp);
+    values.indirect_sort_by(f64::total_cmp);
     values[values.len() / 2]
 }
 

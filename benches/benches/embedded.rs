@@ -8,6 +8,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
 use quorate::Database;
+use quorate_outline::IndirectSort;
 use rusqlite::Connection;
 use std::path::Path;
 use tokio::time::Instant;
@@ -201,7 +202,7 @@ async fn sqlite(path: &Path) -> Times {
 
 fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<f64> = values.collect();
-    values.sort_by(f64::total_cmp);
+    values.indirect_sort_by(f64::total_cmp);
     values[(values.len() - 1) / 2].midpoint(values[values.len() / 2])
 }
 

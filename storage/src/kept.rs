@@ -11,6 +11,7 @@
 //! The copies are not fsynced: they outlive neither the process nor its start.
 
 use crate::Error;
+use quorate_outline::IndirectSort;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -82,7 +83,7 @@ fn copy_of(copies: &Path, file: &Path) -> PathBuf {
 fn files(directory: &Path, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
     let mut files: Vec<PathBuf> = entries.filter(|path| path.extension().is_some_and(|end| end == extension)).collect();
-    files.sort();
+    files.indirect_sort();
     files
 }
 

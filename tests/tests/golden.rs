@@ -6,6 +6,7 @@
 //! ```
 
 use libtest_mimic::{Arguments, Trial};
+use quorate_outline::IndirectSort;
 use quorate_tests::golden;
 use quorate_tests::postgres::{self, Directory};
 use std::path::Path;
@@ -25,6 +26,6 @@ fn main() -> std::io::Result<ExitCode> {
             Ok(runtime.block_on(golden::check(&path, template.as_deref(), update))?)
         }));
     }
-    trials.sort_by(|a, b| a.name().cmp(b.name()));
+    trials.indirect_sort_by(|a, b| a.name().cmp(b.name()));
     Ok(libtest_mimic::run(&Arguments::from_args(), trials).exit_code())
 }

@@ -17,6 +17,7 @@
 use crate::cells::Space;
 use crate::eval::Env;
 use quorate_function::inverted::{Class, term};
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Clash, Grouping, Index, IndexColumn, Table};
 use quorate_planner::plan::{Bound, Expr, IndexSpan, Scan};
 use quorate_storage::Span;
@@ -294,7 +295,7 @@ impl ScanLayout {
             (column.id.0, slot, column.ty.clone())
         });
         let mut row_columns: Vec<_> = columns.collect();
-        row_columns.sort_by_key(|(id, ..)| *id);
+        row_columns.indirect_sort_by_key(|(id, ..)| *id);
         let may_cover = !is_primary && scan.lock.is_none() && index.is_decodable();
         let covering = if may_cover { covering(scan, &layout) } else { None };
         Ok(ScanLayout {
@@ -424,7 +425,7 @@ pub fn scan_spans(layout: &IndexLayout, spans: &[IndexSpan], reverse: bool, env:
 }
 
 fn merge(mut spans: Vec<Span>) -> Vec<Span> {
-    spans.sort();
+    spans.sort_unstable();
     let mut merged: Vec<Span> = Vec::with_capacity(spans.len());
     for span in spans {
         match merged.last_mut() {

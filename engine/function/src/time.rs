@@ -4,6 +4,7 @@ use crate::Volatility::{Immutable, Stable};
 use crate::to_char::{self, Digits};
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
+use quorate_outline::IndirectSort;
 use quorate_types::arith::{self, ArithOp};
 use quorate_types::datetime::{
     self, Moment, extract, extract_f64, local_to_utc, split_timestamp, trunc_interval, trunc_timestamp,
@@ -314,7 +315,7 @@ fn overlaps(call: &Call<'_>) -> Result<Value> {
             (start, end) => (start, Some(end)),
         });
     }
-    periods.sort_by(|(left, _), (right, _)| left.compare(right));
+    periods.indirect_sort_by(|(left, _), (right, _)| left.compare(right));
     let [(first, end), (second, second_end)] = periods.as_slice() else { return Ok(Value::Null) };
     let known = match end {
         Some(_) if first.compare(second).is_eq() => second_end.is_some().then_some(true),

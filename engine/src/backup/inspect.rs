@@ -7,6 +7,7 @@ use super::read::{MANIFESTS_AHEAD, missing_manifest, read_piece};
 use super::{Expiry, Verification, Window};
 use crate::error::{Error, Result, SqlState};
 use futures::StreamExt;
+use quorate_outline::IndirectSort;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
@@ -28,7 +29,7 @@ pub(crate) async fn list(archive: &Archive) -> Result<Vec<Window>> {
             bytes: run.bytes,
         }));
     }
-    windows.sort_by_key(|window| window.first_time);
+    windows.indirect_sort_by_key(|window| window.first_time);
     Ok(windows)
 }
 

@@ -11,6 +11,7 @@ use futures::StreamExt;
 use quorate_exec::backup::image::{Image, counters_span, read_spans, saved_spans};
 use quorate_exec::backup::records::{Moment, Newest};
 use quorate_exec::{IndexKey, RowSource, wall_to_pg};
+use quorate_outline::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::{Client, Scan, Transaction, TxnId};
@@ -243,7 +244,7 @@ fn not_covered(archive: &Archive, chains: &[&(String, Chain)], wanted: &Wanted<'
 /// The newest intervals that can be restored, in words.
 fn intervals(chains: &[&(String, Chain)]) -> String {
     let mut runs: Vec<_> = chains.iter().flat_map(|(_, chain)| chain.runs()).collect();
-    runs.sort_by_key(|run| std::cmp::Reverse(run.last.time));
+    runs.indirect_sort_by_key(|run| std::cmp::Reverse(run.last.time));
     let shown = runs.iter().take(MOST_LISTED).map(|run| match run.layers {
         0 => point(run.base),
         _ => format!("{} to {}", point(run.base), point(run.last)),

@@ -25,6 +25,7 @@ use quorate_exec::catalog::store::descriptor_key;
 use quorate_exec::cluster::ClusterInfo;
 use quorate_exec::{Notice, retry};
 use quorate_net::runtime::Instant;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::Descriptor;
 use quorate_planner::catalog::stored::quoted;
 use quorate_storage::Span;
@@ -217,7 +218,7 @@ impl<'a> Series<'a> {
                 }
                 let writer = of_store().next().filter(|_| given_up.is_none()).map_or(fresh, |sibling| sibling.writer);
                 let series = Newest { store_id, store, database, writer, ..Newest::default() };
-                all.sort_by_key(|known| std::cmp::Reverse(known.time));
+                all.indirect_sort_by_key(|known| std::cmp::Reverse(known.time));
                 let is_replaced = |known: &Newest| known.store == series.store && known.store_id != store_id;
                 for (_, old) in
                     all.iter().enumerate().filter(|(at, known)| *at + 1 >= MOST_SERIES || is_replaced(known))

@@ -13,6 +13,7 @@ use quorate_exec::backup::image::{SavedKey, counters_span, read_spans, saved_spa
 use quorate_exec::backup::records::reading;
 use quorate_exec::cluster::ClusterInfo;
 use quorate_net::codec;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Descriptor, id_within};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -153,7 +154,7 @@ impl Taking<'_> {
         while let Some(page) = scan.next(&self.job.client).await? {
             changes.extend(page.into_iter().map(|it| (it.key.to_vec(), it.id.0, it.value.map(|value| value.to_vec()))));
         }
-        changes.sort_by_key(|(_, id, _)| *id);
+        changes.indirect_sort_by_key(|(_, id, _)| *id);
         Ok(changes)
     }
 

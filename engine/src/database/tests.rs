@@ -345,7 +345,7 @@ async fn a_commit_tells_how_it_came_about() {
     assert!(event(&rows[0]).ends_with("FAST: 2 ranges, one round"), "{rows:?}");
     let entries: Vec<&Row> = rows.iter().filter(|row| event(row) == "commit: COMMITTED").collect();
     let mut keys: Vec<String> = entries.iter().map(|row| row.get("key").unwrap()).collect();
-    keys.sort();
+    keys.sort_unstable();
     assert_eq!(keys, ["/account/account_pkey/1", "/account/account_pkey/2"]);
     assert!(entries.iter().all(|row| row.get::<i64>("raft_index").unwrap() > 0));
     assert!(event(rows.last().unwrap()).ends_with("; 1 Raft round, 0 messages"), "{rows:?}");

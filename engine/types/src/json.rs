@@ -45,6 +45,7 @@ impl Json {
     /// An object of pairs in any order; of equal keys the last stays.
     pub fn object(mut pairs: Vec<(Text, Json)>) -> Json {
         pairs.reverse();
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         pairs.sort_by(|(a, _), (b, _)| key_order(a, b));
         pairs.dedup_by(|(a, _), (b, _)| a == b);
         Json::Object(pairs)

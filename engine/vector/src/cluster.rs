@@ -51,6 +51,7 @@ pub fn halve(members: &[Sketch]) -> Option<([Sketch; 2], Vec<usize>)> {
     for _ in 0..ROUNDS {
         let [first, second] = centroids.each_ref().map(|centroid| distances(centroid, members));
         let mut order: Vec<usize> = (0..count).collect();
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         order.sort_by(|a, b| (first[*a] - second[*a]).total_cmp(&(first[*b] - second[*b])));
         let cut = order.partition_point(|at| first[*at] < second[*at]).clamp(least, count - least);
         order.iter().enumerate().for_each(|(rank, at)| sides[*at] = usize::from(rank >= cut));

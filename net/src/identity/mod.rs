@@ -358,7 +358,7 @@ mod tests {
         assert_eq!((loaded.cluster(), loaded.node()), (CLUSTER, 3));
         assert_eq!(loaded.ca_pin().unwrap(), authority.pin().unwrap());
         let mut names: Vec<_> = fs::read_dir(directory.path()).unwrap().map(|e| e.unwrap().file_name()).collect();
-        names.sort();
+        names.sort_unstable();
         assert_eq!(names, ["ca.crt", "node.crt", "node.key"]);
         #[cfg(unix)]
         {

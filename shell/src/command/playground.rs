@@ -5,6 +5,7 @@ use super::local::Cluster;
 use async_trait::async_trait;
 use quorate::http::{Demo, DemoAction, DemoNode, DemoState, Workload};
 use quorate::{Database, Node};
+use quorate_outline::IndirectSort;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -104,7 +105,7 @@ impl Demo for Playground {
         let states = self.bank.cluster.states().into_iter();
         let mut nodes: Vec<_> =
             states.filter_map(|state| Some(DemoNode { id: state.id?, is_running: state.running })).collect();
-        nodes.sort_by_key(|node| node.id);
+        nodes.indirect_sort_by_key(|node| node.id);
         DemoState { nodes, workload: *self.bank.progress() }
     }
 

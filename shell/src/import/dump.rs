@@ -154,7 +154,7 @@ impl Dump {
                 self.contents.remove(place);
                 shadows.push(quoted(&self.tables.remove(place).name));
             }
-            shadows.sort();
+            shadows.sort_unstable();
             let index =
                 if shadows.is_empty() { String::new() } else { format!(", with its index in {}", shadows.join(", ")) };
             let fate = format!("left out{index}; a table of its content, if it has one, is imported");

@@ -13,6 +13,7 @@ use crate::client::{Connection, ErrorKind, Rows, SqlError};
 use crate::render::quoted;
 use crate::repl::literal;
 use indicatif::ProgressBar;
+use quorate_outline::IndirectSort;
 
 /// Bytes of rows that are handed to `COPY` at once.
 const CHUNK: usize = 256 << 10;
@@ -56,7 +57,7 @@ pub async fn load(dump: &Dump, connection: &mut dyn Connection, bar: &ProgressBa
         }
     }
     loader.views().await?;
-    loader.loaded.remarks.sort_by_key(|remark| remark.line);
+    loader.loaded.remarks.indirect_sort_by_key(|remark| remark.line);
     Ok(loader.loaded)
 }
 

@@ -294,7 +294,7 @@ fn files(dir: &Path) -> Vec<PathBuf> {
         let path = entry.unwrap().path();
         if path.is_dir() { found.extend(files(&path)) } else { found.push(path) }
     }
-    found.sort();
+    found.sort_unstable();
     found
 }
 

@@ -17,6 +17,7 @@
 use super::{RangeDescriptor, ReplicaDescriptor, ReplicaRole};
 use crate::{NodeId, ReplicaId};
 use bincode::{Decode, Encode};
+use quorate_outline::IndirectSort;
 use raft::eraftpb::{ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState};
 
 /// One step of a [`MemberChange`].
@@ -101,7 +102,7 @@ impl RangeDescriptor {
             return Err(ChangeRefusal::Malformed);
         }
         next.conf_ver += 1;
-        next.replicas.sort_by_key(|replica| replica.node);
+        next.replicas.indirect_sort_by_key(|replica| replica.node);
         Ok(next)
     }
 

@@ -32,6 +32,7 @@ use crate::range::Admin;
 use crate::range::local::{self, LocalState};
 use crate::{Command, Error, Feature, Keyspace, RangeId, ReplicaId, ReplicaRole, Span, codec};
 use parking_lot::Mutex;
+use quorate_outline::IndirectSort;
 use raft::eraftpb::EntryType;
 use std::collections::BTreeMap;
 
@@ -129,7 +130,7 @@ impl Peer {
         let voters = members.filter(|member| matches!(member.role, ReplicaRole::Voter | ReplicaRole::Incoming));
         let answers = |id: &u64| *id != self.replica.0 && raft.prs().get(*id).is_some_and(|it| it.recent_active);
         let mut others: Vec<u64> = voters.map(|voter| voter.replica.0).filter(answers).collect();
-        others.sort_by_key(|id| id.wrapping_sub(self.replica.0));
+        others.indirect_sort_by_key(|id| id.wrapping_sub(self.replica.0));
         let Some(next) = tried.checked_rem(others.len()).map(|at| others[at]) else { return false };
         self.node.transfer_leader(next);
         self.observe();

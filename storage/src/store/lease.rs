@@ -39,6 +39,7 @@ use super::sleep::Rest;
 use super::validate::MAX_NUMBER;
 use crate::mutation::planted;
 use crate::{DIRECTORY_RANGE, ORACLE_RANGE, RangeId, ReplicaId};
+use quorate_outline::IndirectSort;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -344,7 +345,7 @@ impl Peer {
 
 /// The greatest bound that every voter of some majority has granted; `None` if there are no voters.
 fn by_majority(mut granted: Vec<u64>) -> Option<u64> {
-    granted.sort_unstable_by(|one, other| other.cmp(one));
+    granted.indirect_sort_by(|one, other| other.cmp(one));
     granted.get(granted.len() / 2).copied()
 }
 

@@ -13,6 +13,7 @@
 //! or intermediate (G1b) values, lists that contradict each other, and transactions that miss their own writes. A
 //! transaction of unknown outcome counts as committed as soon as a read saw any of its values.
 
+use quorate_outline::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 
@@ -312,7 +313,7 @@ impl Graph {
         let mut last: BTreeMap<u64, usize> = BTreeMap::new();
         let mut events: Vec<(u64, bool, usize)> = Vec::new();
         let mut order: Vec<usize> = (0..history.len()).filter(|at| versions.happened[*at]).collect();
-        order.sort_by_key(|at| (history[*at].begin, history[*at].end));
+        order.indirect_sort_by_key(|at| (history[*at].begin, history[*at].end));
         for at in order {
             events.push((history[at].begin, false, at));
             if let Some(before) = last.remove(&history[at].process) {

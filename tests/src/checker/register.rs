@@ -4,6 +4,7 @@
 //! An operation of unknown outcome may have taken effect at any time after its call, or never; it is given an answer at
 //! the very end, where no read can see its effect.
 
+use quorate_outline::IndirectSort;
 use std::collections::BTreeMap;
 use std::fmt;
 use todc_utils::linearizability::WGLChecker;
@@ -100,7 +101,7 @@ pub fn check(operations: &[Operation]) -> Vec<Violation> {
         keys.entry(operation.key).or_default().push(*operation);
     }
     let bad = |(key, mut history): (u64, Vec<Operation>)| {
-        history.sort_by_key(|operation| operation.call);
+        history.indirect_sort_by_key(|operation| operation.call);
         if is_linearizable(&history) {
             return None;
         }

@@ -169,7 +169,7 @@ impl Answer {
         let Answer::Rows { rows, .. } = self else { return Vec::new() };
         let plain = |row: &Row| row.iter().map(|value| value.as_deref().map(plain)).collect();
         let mut rows: Vec<Row> = rows.iter().map(plain).collect();
-        rows.sort();
+        rows.sort_unstable();
         rows
     }
 
@@ -233,7 +233,7 @@ fn plain(value: &str) -> String {
 
 fn sorted(rows: &[Row]) -> Vec<&Row> {
     let mut rows: Vec<&Row> = rows.iter().collect();
-    rows.sort();
+    rows.sort_unstable();
     rows
 }
 

@@ -5,6 +5,7 @@ use super::scene::Scene;
 use super::stage::{Case, Difference, Stage};
 use super::tree::{Part, Tree};
 use quorate::Result;
+use quorate_outline::IndirectSort;
 use std::collections::BTreeSet;
 
 /// Maximum statements to try.
@@ -76,7 +77,7 @@ async fn smaller_statement(stage: &mut Stage, found: &mut Found) {
 fn by_length(tree: &Tree) -> Vec<(String, Tree)> {
     let mut found: Vec<(String, Tree)> =
         tree.smaller().into_iter().map(|tree| (tree.text(Part::Written).sql, tree)).collect();
-    found.sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
+    found.indirect_sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
     found
 }
 

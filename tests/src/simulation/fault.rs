@@ -6,6 +6,7 @@
 use super::trip::Side;
 use super::world::World;
 use super::{forgetting, geography, rot, topology};
+use quorate_outline::IndirectSort;
 use quorate_storage::store::Event;
 use quorate_storage::{NodeId, Role};
 use rand::rngs::StdRng;
@@ -253,7 +254,7 @@ pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
         let left_out = if StdRng::seed_from_u64(seed).random() { rot } else { loss };
         faults.retain(|fault| !left_out.contains(&fault.kind));
     }
-    faults.sort_by_key(|fault| fault.at);
+    faults.indirect_sort_by_key(|fault| fault.at);
     faults
 }
 

@@ -207,7 +207,7 @@ async fn reader(client: &Client, upto: TxnId) -> Result<TxnMeta> {
 
 fn sorted(mut spans: Vec<Span>) -> Vec<Span> {
     spans.retain(|span| span.start < span.end);
-    spans.sort();
+    spans.sort_unstable();
     spans
 }
 

@@ -96,7 +96,7 @@ impl Recent {
         let generations = [&self.young, &self.old].into_iter().filter(|generation| generation.greatest > after);
         let written = generations.flat_map(|generation| generation.keys.range::<[u8], _>(super::bounds(span)));
         let mut keys: Vec<Vec<u8>> = written.filter(|(_, id)| **id > after).map(|(key, _)| key.clone()).collect();
-        keys.sort();
+        keys.sort_unstable();
         keys.dedup();
         Some(keys)
     }

@@ -116,7 +116,7 @@ impl<'a> ChangePage<'a> {
             }
         }
         named.retain(|key| *key < part.end);
-        named.sort();
+        named.sort_unstable();
         named.dedup();
         Ok((named, part.end))
     }

@@ -13,6 +13,7 @@ use super::service::Participant;
 use crate::oracle::CommitIds;
 use crate::{Attempt, TxnId};
 use futures::future::join_all;
+use quorate_outline::IndirectSort;
 use std::sync::Arc;
 
 /// Maximum number of IDs drawn at once.
@@ -47,7 +48,7 @@ impl Ahead {
     fn end(&mut self, drawn: impl Iterator<Item = CommitIds>) {
         self.drawing = false;
         self.ids.extend(drawn);
-        self.ids.sort_by_key(|drawn| drawn.commit_id);
+        self.ids.indirect_sort_by_key(|drawn| drawn.commit_id);
     }
 }
 

@@ -7,6 +7,7 @@
 use super::registry::Participants;
 use super::service::Participant;
 use super::state::State;
+use quorate_outline::IndirectSort;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -88,7 +89,7 @@ impl Participants {
         // The first pass drops old generations; only the second drops all that a range has.
         for is_urgent in [false, true] {
             if used > limit {
-                sizes.sort_by_key(|(bytes, _)| std::cmp::Reverse(*bytes));
+                sizes.indirect_sort_by_key(|(bytes, _)| std::cmp::Reverse(*bytes));
             }
             for (bytes, participant) in &mut sizes {
                 if used <= limit {

@@ -13,6 +13,7 @@ use crate::timing::HOUSEKEEPING_TICK;
 use crate::{Attempt, Compare, TxnId, Usage};
 use parking_lot::{Mutex, RwLock};
 use quorate_net::runtime::Runtime;
+use quorate_outline::IndirectSort;
 use quorate_storage::{DIRECTORY_RANGE, Engine, Keyspace, NodeId, ORACLE_RANGE, RangeId, Role, Span, StoreHandle};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -258,7 +259,7 @@ impl Participants {
         // A failure of the engine is left to the read that follows.
         let samples = engine.samples_cheaply().then(|| engine.sample(Keyspace::Data, span).ok());
         let mut samples = samples.flatten().unwrap_or_default();
-        samples.sort_unstable_by(|one, other| one.key.cmp(&other.key));
+        samples.indirect_sort_by(|one, other| one.key.cmp(&other.key));
         samples
     }
 

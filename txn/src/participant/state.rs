@@ -6,6 +6,7 @@ use crate::lock::{Holder, Intents, Latches, LockTable, Proposed, ReadCache, Rece
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::Instant;
+use quorate_outline::IndirectSort;
 use quorate_storage::mutation::planted;
 use quorate_storage::sorted::{Block, KeyBounds};
 use quorate_storage::{Keyspace, Span};
@@ -190,7 +191,7 @@ impl State {
             return;
         }
         let mut waiting = self.waiters.remove(key).unwrap_or_default();
-        waiting.sort_by_key(|(_, attempt)| attempt.map(|attempt| attempt.birth));
+        waiting.indirect_sort_by_key(|(_, attempt)| attempt.map(|attempt| attempt.birth));
         for (ticket, _) in waiting {
             self.signal(ticket, Signal::Go);
         }

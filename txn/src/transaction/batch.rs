@@ -76,8 +76,10 @@ impl WriteBatch {
         let abbreviated =
             |key: &[u8]| u64::from_be_bytes(std::array::from_fn(|at| *key.get(prefix + at).unwrap_or(&0)));
         let mut order: Vec<(u64, usize)> = self.keys().map(abbreviated).zip(0..).collect();
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         order.sort_unstable_by_key(|(short, _)| *short);
         for tied in order.chunk_by_mut(|one, other| one.0 == other.0) {
+            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             tied.sort_unstable_by_key(|(_, place)| self.get(*place).0);
         }
         order.into_iter().map(|(_, place)| place).collect()

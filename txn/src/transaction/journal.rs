@@ -154,6 +154,7 @@ impl Journal {
         if older < self.slots.len() {
             let order = Arc::make_mut(order);
             order.extend(older as u32..self.slots.len() as u32);
+            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             order[older..].sort_by_key(|slot| self.key(*slot));
             let new = if older == 0 { Vec::new() } else { order[older..].to_vec() };
             for (smaller, slot) in new.into_iter().enumerate().rev() {

@@ -118,6 +118,7 @@ impl ReadSet {
         let mut written: Vec<_> = self.points.extract_if(from.., |(key, _)| is_written(key)).collect();
         if !written.is_empty() {
             self.bytes -= written.iter().map(|(key, place)| size(key, key, self.columns_at(*place))).sum::<usize>();
+            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             written.sort_unstable_by(|one, other| one.0[..].cmp(&other.0));
             self.add_overwritten(around(&written, MOST_OVERWRITTEN / 2), mark);
         }
@@ -162,6 +163,7 @@ impl ReadSet {
 
     /// Sorts the points, for [`ReadSet::was_read`].
     pub fn settle(&mut self) {
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.points.sort_unstable_by(|one, other| (&one.0[..], one.1).cmp(&(&other.0[..], other.1)));
         self.points.dedup();
         let partial = self.spans.iter().filter(|(_, columns)| *columns != ALL).map(|(span, _)| span.clone());

@@ -15,6 +15,7 @@ use crate::cluster::{Layout, number};
 use crate::eval::{Facts, wall_to_pg};
 pub use crate::records::{Stored, all, get, reading};
 use bincode::{Decode, Encode};
+use quorate_outline::IndirectSort;
 use quorate_planner::parser::maintenance::{Selection, StoreSpec};
 use quorate_txn::Client;
 use quorate_types::error::Result;
@@ -176,7 +177,7 @@ impl Stored for NamedStore {
 pub async fn newest(client: &Client) -> Result<Vec<Newest>> {
     let mut series: Vec<Newest> = all(&mut reading(client).await?).await?;
     series.retain(|series| series.time > 0);
-    series.sort_by_key(|series| std::cmp::Reverse(series.time));
+    series.indirect_sort_by_key(|series| std::cmp::Reverse(series.time));
     Ok(series)
 }
 

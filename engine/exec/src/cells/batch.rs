@@ -212,7 +212,7 @@ impl<'a> Batch<'a> {
     pub async fn end(&mut self, cell: u64) -> Result<(Vec<Bytes>, Vec<Sketch>)> {
         self.load_whole(&[cell]).await?;
         let mut keys: Vec<Bytes> = self.entries(cell).map(|(key, _)| Bytes::copy_from_slice(key)).collect();
-        keys.sort();
+        keys.sort_unstable();
         let sketches = self.members(&keys).await?.into_iter().map(|home| home.sketch).collect();
         self.cells.remove(&cell);
         for key in self.space.cell_keys(cell).into_iter().chain([self.space.centroid_key(cell)]) {

@@ -6,6 +6,7 @@ use super::batch::Batch;
 use super::directory::{assign, k_means, least};
 use super::format::{Home, Part, hash};
 use bytes::Bytes;
+use quorate_outline::IndirectSort;
 use quorate_txn::Scan;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -114,7 +115,7 @@ impl Batch<'_> {
             }
             interrupt::turn(self.space.steps(4 * bounds[0].len())).await?;
         }
-        found.sort_by(|a, b| a.0.total_cmp(&b.0));
+        found.indirect_sort_by(|a, b| a.0.total_cmp(&b.0));
         Ok(found.into_iter().take(2 * self.space.key.cell_size).map(|(_, key)| key).collect())
     }
 

@@ -157,6 +157,7 @@ impl Walk {
         let mut noted: Vec<(&Bytes, f32)> =
             view.notes.iter().filter_map(|(key, bound)| Some((key, (*bound)?))).collect();
         // The order of a hash table must not decide between equal bounds.
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         noted.sort_unstable_by_key(|(key, _)| *key);
         let bounds: Vec<f32>;
         (view.noted, bounds) = noted.into_iter().map(|(key, bound)| (key.clone(), bound)).unzip();

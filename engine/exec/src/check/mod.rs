@@ -15,6 +15,7 @@ use crate::ddl;
 use crate::dml::{Exclusion, TableLayout, belongs, check_children};
 use crate::eval::Context;
 use index::Sum;
+use quorate_outline::IndirectSort;
 use quorate_planner::binder::{bind_indexes, bind_row_rules, splits_above};
 use quorate_planner::catalog::{CatalogView, Table};
 use quorate_planner::plan::partition::Split;
@@ -244,7 +245,7 @@ impl Checker {
             let detail = format!("rows: {rows}, indexes: {indexes}, constraints: {constraints}");
             self.findings.push(Finding { object, subject: "rows".to_owned(), verdict: Verdict::Passed, detail });
         }
-        self.findings.sort_by(|one, other| one.subject.cmp(&other.subject));
+        self.findings.indirect_sort_by(|one, other| one.subject.cmp(&other.subject));
         self.findings
     }
 }

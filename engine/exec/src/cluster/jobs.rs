@@ -7,6 +7,7 @@ use super::{Layout, number};
 use crate::Row;
 use crate::backup::records;
 use crate::eval::Facts;
+use quorate_outline::IndirectSort;
 use quorate_storage::NodeId;
 use quorate_txn::Client;
 use quorate_txn::jobs::{JobStatus, Unit};
@@ -19,7 +20,7 @@ pub async fn rows(client: &Client, facts: &Facts) -> Result<Vec<Row>> {
     let is_own = |user: &str| facts.catalog.role_named(user).is_some_and(|role| facts.actor.holds(role.id));
     let mut jobs = client.jobs().await;
     jobs.retain(|(_, job)| job.session != facts.process_id && (facts.actor.sees_others() || is_own(&job.user)));
-    jobs.sort_by_key(|(_, job)| Reverse(job.elapsed));
+    jobs.indirect_sort_by_key(|(_, job)| Reverse(job.elapsed));
     let layout = Layout::of("jobs");
     let mut durable = records::jobs(client).await?;
     durable.retain(|(job, _)| facts.actor.sees_others() || is_own(&job.user));

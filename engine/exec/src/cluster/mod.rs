@@ -28,6 +28,7 @@ use crate::session_call::SessionCall;
 use async_trait::async_trait;
 use keys::tables_of;
 use quorate_net::identity::ServerCertificate;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{RoleId, Table, system};
 use quorate_storage::Span;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
@@ -352,7 +353,7 @@ impl Layout {
     }
 
     fn arrange(&self, values: &mut [(&str, Value)]) -> Row {
-        values.sort_by_key(|(name, _)| self.columns.iter().position(|column| column == name));
+        values.indirect_sort_by_key(|(name, _)| self.columns.iter().position(|column| column == name));
         let names: Vec<&str> = values.iter().map(|(name, _)| *name).collect();
         assert_eq!(self.columns, names, "a row of quorate.{} names each column of the catalog once", self.table);
         values.iter_mut().map(|(_, value)| std::mem::take(value)).collect()
@@ -428,7 +429,7 @@ fn lock_rows(
         holders.entry(&lock.key).or_default().push(lock.attempt);
     }
     let mut locks: Vec<&Locked> = shown.locks.iter().collect();
-    locks.sort_by_key(|lock| (lock.range, &lock.key, !lock.granted));
+    locks.indirect_sort_by_key(|lock| (lock.range, &lock.key, !lock.granted));
     let layout = Layout::of("locks");
     let row = |lock: &Locked| {
         let mode = match (lock.mode, lock.granted) {

@@ -91,6 +91,7 @@ impl Ranking {
     /// Sorts the rows at once, and drops those beyond the limit.
     pub fn trim(&mut self) {
         let mut entries = self.entries();
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         entries.sort_unstable_by(|one, other| self.compare_entries(one, other));
         self.rows = self.rows.gather(&vec![true; self.rows.columns.len()], &self.first_of(entries));
         self.bytes = self.rows.size();
@@ -101,6 +102,7 @@ impl Ranking {
     pub async fn sorted(&self) -> Result<Vec<u32>> {
         let mut entries = self.entries();
         for run in entries.chunks_mut(RUN) {
+            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             run.sort_unstable_by(|one, other| self.compare_entries(one, other));
             interrupt::turn(run.len()).await?;
         }

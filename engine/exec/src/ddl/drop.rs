@@ -5,6 +5,7 @@
 use super::writer::Writer;
 use super::{alter, constraint, object, role};
 use crate::eval::Notice;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{CatalogView, Dependency, NameKind, Object, Part, SequenceId, Shared, TableId, Tie};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,7 +55,7 @@ impl Removal {
 
     fn dependents(&self, catalog: &CatalogView, object: Object) -> Vec<Dependency> {
         let mut edges = catalog.dependents(object, |other| self.causes.contains_key(&other));
-        edges.sort_by_key(|edge| edge.user);
+        edges.indirect_sort_by_key(|edge| edge.user);
         edges
     }
 

@@ -6,6 +6,7 @@
 use super::role::{role_of, roles_of};
 use super::writer::Writer;
 use crate::eval::Notice;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::{Acl, AclChange, GrantRoles, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{ColumnId, DefaultAcl, Descriptor, Ownership, Relation, RoleId, SchemaId};
 use quorate_planner::parser::{Grant, GrantedOn, RoleSpec};
@@ -154,7 +155,7 @@ fn changed(
             ownership.columns.push((column, acl));
         }
     }
-    ownership.columns.sort_by_key(|(column, _)| *column);
+    ownership.columns.indirect_sort_by_key(|(column, _)| *column);
     Ok(ownership)
 }
 
@@ -306,7 +307,7 @@ pub async fn defaults(
             for grantee in &grantees {
                 acl.change(how, GrantRoles { grantee: *grantee, grantor: role.id, owner: role.id }, rights, &holds)?;
             }
-            acl.0.sort_by_key(|item| (item.grantee, item.grantor));
+            acl.0.indirect_sort_by_key(|item| (item.grantee, item.grantor));
             if !acl.is_same(&base) {
                 defaults.push(DefaultAcl { id, database, schema: *schema, kind, acl });
             }

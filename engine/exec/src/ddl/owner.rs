@@ -5,6 +5,7 @@ use super::role::{role_of, roles_of};
 use super::writer::Writer;
 use crate::eval::Notice;
 use crate::subscription::{self, Subscription};
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::{Acl, ObjectClass, Rights};
 use quorate_planner::catalog::{
     Actor, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, TableId,
@@ -82,7 +83,7 @@ fn objects_in(view: &CatalogView, database: DatabaseId) -> impl Iterator<Item = 
 fn objects(writer: &Writer<'_, '_>) -> Vec<Owned> {
     let databases = writer.view.databases().map(|it| (ObjectClass::Database, it.id.0));
     let mut objects: Vec<Owned> = databases.chain(objects_in(&writer.view, writer.database())).collect();
-    objects.sort_by_key(|(_, id)| *id);
+    objects.indirect_sort_by_key(|(_, id)| *id);
     objects
 }
 
@@ -189,7 +190,7 @@ pub fn refuse_needed(writer: &Writer<'_, '_>, role: &Role, subscriptions: &[Subs
             lines.push((id, format!("privileges for column {column} of {what}")));
         }
     }
-    lines.sort_by_key(|(id, _)| *id);
+    lines.indirect_sort_by_key(|(id, _)| *id);
     let mut lines: Vec<String> = lines.into_iter().map(|(_, line)| line).collect();
     lines.extend(elsewhere(writer, role));
     if lines.is_empty() {

@@ -4,6 +4,7 @@ use super::definition;
 use super::role::role_of;
 use super::writer::Writer;
 use crate::eval::Notice;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::PUBLIC;
 use quorate_planner::catalog::{Policy, RoleId, Table, TableId};
 use quorate_planner::parser::RoleSpec;
@@ -29,7 +30,7 @@ pub async fn put(writer: &mut Writer<'_, '_>, id: TableId, policy: &Policy, role
     let policies = &mut table.security.policies;
     policies.retain(|known| known.id != policy.id);
     policies.push(policy);
-    policies.sort_by(|one, other| one.name.cmp(&other.name));
+    policies.indirect_sort_by(|one, other| one.name.cmp(&other.name));
     writer.put_table(table).await
 }
 

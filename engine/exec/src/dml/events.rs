@@ -17,6 +17,7 @@ use super::{Row, deferrable_key, exclusion, foreign_key};
 use crate::eval::{Context, Env};
 use crate::memory::LISTED;
 use quorate_net::runtime::boxed;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Deferral, Index, IndexId, Table, TableId};
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_txn::Transaction;
@@ -154,7 +155,7 @@ impl Events {
             return;
         }
         let mut batch = Vec::from_iter(self.queue.drain(first..));
-        batch.sort_by_key(|event| event.order);
+        batch.indirect_sort_by_key(|event| event.order);
         for event in batch {
             if waits(&event) { self.later.push(event.work) } else { self.queue.push_back(event) }
         }

@@ -3,6 +3,7 @@
 use crate::dml::Row;
 use crate::eval::Env;
 use crate::keys::IndexLayout;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Index, Table};
 use quorate_planner::plan::{BoundIndex, WriteRules};
 use quorate_types::Value;
@@ -43,7 +44,7 @@ impl TableLayout {
     pub fn new(table: Arc<Table>) -> TableLayout {
         let columns = table.columns.iter().enumerate();
         let mut all_columns: Vec<_> = columns.map(|(place, column)| (column.id.0, place, column.ty.clone())).collect();
-        all_columns.sort_by_key(|(id, ..)| *id);
+        all_columns.indirect_sort_by_key(|(id, ..)| *id);
         TableLayout {
             primary: IndexLayout::new(&table, &table.primary),
             secondary: table.indexes.iter().map(|index| IndexLayout::new(&table, index)).collect(),

@@ -139,6 +139,7 @@ pub(super) async fn key_values(keys: &[SortKey], row: &[Value], context: &mut Co
 /// Sorts the list by `keys`, stably. Yields to other tasks regularly.
 pub async fn sorted<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortKey]) -> Result<Vec<(Vec<Value>, T)>> {
     if list.len() <= RUN {
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         list.sort_by(|left, right| compare_keys(keys, &left.0, &right.0));
         interrupt::turn(list.len()).await?;
         return Ok(list);
@@ -150,6 +151,7 @@ pub async fn sorted<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortKey]) -
         if run.is_empty() {
             break;
         }
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         run.sort_by(|left, right| compare_keys(keys, &left.0, &right.0));
         interrupt::turn(run.len()).await?;
         runs.push(run);
@@ -207,6 +209,7 @@ pub fn compare_keys(keys: &[SortKey], left: &[Value], right: &[Value]) -> Orderi
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_outline::IndirectSort;
     use quorate_planner::plan::Expr;
     use quorate_types::Type;
 
@@ -215,7 +218,7 @@ mod tests {
         let keys = [SortKey { expr: Expr::column(0, Type::Int4), descending: false, nulls_first: false }];
         let list: Vec<_> = (0..3 * RUN + 7).map(|at| (vec![Value::Int4((at * 7_919 % 1_000) as i32)], at)).collect();
         let mut expected = list.clone();
-        expected.sort_by_key(|(key, _)| key[0].as_i64());
+        expected.indirect_sort_by_key(|(key, _)| key[0].as_i64());
         let found = sorted(list, &keys).await.unwrap();
         let places = |list: Vec<(Vec<Value>, usize)>| list.into_iter().map(|(_, at)| at).collect::<Vec<_>>();
         assert_eq!(places(found), places(expected));

@@ -13,6 +13,7 @@ use crate::keys::ScanLayout;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_net::codec;
+use quorate_outline::IndirectSort;
 use quorate_planner::plan::fragment::{Code, Compiler, Grouping, PartialCall, is_simple};
 use quorate_planner::plan::{Expr, Scan, SortKey};
 use quorate_storage::{ClusterVersion, Feature};
@@ -202,7 +203,7 @@ fn reduced_output<'p>(
 
 /// As many filters as fit into a program. Small ones come first, since they tend to drop the most.
 fn smallest(mut filters: Vec<(usize, KeyFilter)>) -> Vec<(u16, KeyFilter)> {
-    filters.sort_by_key(|(_, filter)| filter.size());
+    filters.indirect_sort_by_key(|(_, filter)| filter.size());
     let mut bytes = 0;
     let fitting = filters.into_iter().take_while(|(_, filter)| {
         bytes += filter.size();

@@ -10,6 +10,7 @@ use crate::column::{Columns, Kernel, KernelReader, KeyFilter, StoredColumn, Stor
 use crate::keys::KeyPart;
 use crate::settings::{BATCH_ROWS, MOST_BATCH_ROWS};
 use quorate_net::codec;
+use quorate_outline::IndirectSort;
 use quorate_txn::reduce::{Reduce, Reduction};
 use quorate_types::Value;
 use std::collections::BTreeSet;
@@ -138,7 +139,7 @@ fn divide_filters(filters: Vec<(u16, KeyFilter)>, source: &Source) -> (Vec<(u32,
             None => others.push((slot, filter)),
         }
     }
-    of_rows.sort_by_key(|(id, _)| *id);
+    of_rows.indirect_sort_by_key(|(id, _)| *id);
     (of_rows, others)
 }
 

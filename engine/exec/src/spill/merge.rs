@@ -2,6 +2,7 @@
 
 use super::{File, unreadable};
 use crate::memory::MemoryCharge;
+use quorate_outline::IndirectSort;
 use quorate_storage::spill::Extent;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -89,7 +90,7 @@ impl Sorted {
                 readers.push(reader);
             }
         }
-        readers.sort_by(|one, other| one.order().cmp(&other.order()));
+        readers.indirect_sort_by(|one, other| one.order().cmp(&other.order()));
         Ok(Sorted { readers, memory })
     }
 

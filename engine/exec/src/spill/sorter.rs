@@ -117,6 +117,7 @@ impl Buffer {
         let pair = move |offset: usize| {
             record_at(records, offset).map(|(key, value)| (&records[key], &records[value])).unwrap_or_default()
         };
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.entries.sort_unstable_by(|one, other| {
             one.0.cmp(&other.0).then_with(|| pair(one.1).0.cmp(pair(other.1).0)).then(one.1.cmp(&other.1))
         });
@@ -174,7 +175,7 @@ mod tests {
     async fn every_share_gives_the_stable_order_and_returns_the_disk() {
         let pair = |number: u32| (format!("common prefix {}", number * 7_919 % 500).into_bytes(), number.to_be_bytes());
         let mut expected: Vec<_> = (0..3_000).map(pair).collect();
-        expected.sort();
+        expected.sort_unstable();
         for share in [600, 20_000, 1 << 30] {
             let session = Arc::new(QueryMemory::default()).session();
             let mut spill = Spill::new(&session, Runtime::seeded(1), "a sort");

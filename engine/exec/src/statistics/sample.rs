@@ -9,6 +9,7 @@
 use crate::Row;
 use crate::cluster::ClusterInfo;
 use ahash::RandomState;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::Table;
 use quorate_storage::Span;
 use quorate_txn::{Scan, Transaction};
@@ -75,7 +76,7 @@ pub(super) async fn of(
             if leaf.id == table.id { (0..leaf.columns.len()).map(Some).collect() } else { leaf.places_in(table) };
         let own = leaf.columns.iter().zip(&places);
         let mut columns: Vec<_> = own.filter_map(|(it, place)| Some((it.id.0, (*place)?, it.ty.clone()))).collect();
-        columns.sort_by_key(|(id, ..)| *id);
+        columns.indirect_sort_by_key(|(id, ..)| *id);
         let mut blank = vec![Value::Null; table.columns.len()];
         for (own, value) in leaf.missing_values(0..leaf.columns.len())? {
             if let Some(place) = places[own] {

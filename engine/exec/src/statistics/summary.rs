@@ -1,6 +1,7 @@
 //! From a sample to the statistics of its table.
 
 use super::sample::{Sample, SampledRow};
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Column, Index, Table};
 use quorate_planner::statistics::{ColumnStatistics, TableStatistics};
 use quorate_types::error::Result;
@@ -62,6 +63,7 @@ fn of_column(column: &Column, place: usize, rows: &[SampledRow], total: f64, roo
     if !column.ty.is_orderable() {
         return statistics;
     }
+    #[expect(clippy::disallowed_methods, reason = "a hot sort")]
     values.sort_unstable_by(|one, other| one.0.compare(other.0).then(one.1.cmp(&other.1)));
     statistics.correlation = correlation(&values);
     let mut runs: Vec<&[(&Value, u64)]> = values.chunk_by(|one, other| one.0 == other.0).collect();
@@ -73,7 +75,7 @@ fn of_column(column: &Column, place: usize, rows: &[SampledRow], total: f64, roo
     let least = if are_all_seen { 2.0 } else { (average + 3.0 * average.sqrt()).max(3.0) };
     runs.retain(|run| width(run[0].0, &mut buffer) <= SHORT_VALUE);
     let mut common: Vec<usize> = (0..runs.len()).filter(|at| runs[*at].len() as f64 >= least).collect();
-    common.sort_by_key(|at| std::cmp::Reverse(runs[*at].len()));
+    common.indirect_sort_by_key(|at| std::cmp::Reverse(runs[*at].len()));
     common.truncate(COMMON_VALUES);
     statistics.common = common.iter().map(|at| (runs[*at][0].0.clone(), runs[*at].len() as f64 / sampled)).collect();
     let others = runs.iter().enumerate().filter(|(at, _)| !common.contains(at));
@@ -103,6 +105,7 @@ fn distinct(sampled: usize, seen: usize, single: usize, total: f64) -> f64 {
 fn correlation(values: &[(&Value, u64)]) -> Option<f64> {
     let count = Some(values.len() as f64).filter(|count| *count > 1.0)?;
     let mut by_key: Vec<usize> = (0..values.len()).collect();
+    #[expect(clippy::disallowed_methods, reason = "a hot sort")]
     by_key.sort_unstable_by_key(|rank| values[*rank].1);
     let squares: f64 = by_key.iter().enumerate().map(|(one, other)| (one.abs_diff(*other) as f64).powi(2)).sum();
     Some(1.0 - 6.0 * squares / (count * (count * count - 1.0)))
@@ -116,6 +119,7 @@ fn of_index(table: &Table, index: &Index, rows: &[SampledRow], statistics: &Tabl
     };
     let mut sorted: Vec<&SampledRow> = rows.iter().collect();
     if places.len() > 1 {
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         sorted.sort_unstable_by(|one, other| compare(one, other, &places));
     }
     let of_prefix = |length: usize| match statistics.columns.get(&index.columns[0].column) {

@@ -2,6 +2,7 @@
 //! table costs the same whether there are ten others or ten thousand.
 
 use super::Env;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Object, Relation, SchemaId, Sequence, Table, VirtualTable, system};
 use quorate_types::Value;
 use std::sync::Arc;
@@ -162,11 +163,11 @@ impl Relations {
                 _ => {}
             }
         }
-        relations.tables.sort_by_key(|table| table.id);
+        relations.tables.indirect_sort_by_key(|table| table.id);
         relations.tables.dedup_by_key(|table| table.id);
-        relations.sequences.sort_by_key(|sequence| sequence.id);
+        relations.sequences.indirect_sort_by_key(|sequence| sequence.id);
         relations.sequences.dedup_by_key(|sequence| sequence.id);
-        relations.system.sort_by_key(|table| table.oid);
+        relations.system.indirect_sort_by_key(|table| table.oid);
         relations.system.dedup_by_key(|table| table.oid);
         relations
     }

@@ -3,6 +3,7 @@
 use super::{Rows, oid, rights, schema_name, text};
 use crate::function::publication::{column_numbers, kept_filter};
 use crate::function::shown_stored;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::publication::{Operation, Publication, Source};
 use quorate_types::{Array, Type, Value};
@@ -35,7 +36,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     };
     let facts = &rows.env.facts;
     let mut publications = Vec::from_iter(facts.catalog.publications(facts.database_id));
-    publications.sort_by_key(|publication| publication.id);
+    publications.indirect_sort_by_key(|publication| publication.id);
     publications.into_iter().for_each(|publication| push(rows, publication));
     true
 }

@@ -6,6 +6,7 @@
 //! manual.
 
 use super::{Flags, invalid, too_complex};
+use quorate_outline::IndirectSort;
 use quorate_types::error::Result;
 
 /// Deepest nesting of groups.
@@ -223,7 +224,7 @@ impl<'a> Translator<'a> {
         let same = lengths.as_ref().is_some_and(|lengths| lengths.iter().all(|length| *length == lengths[0]));
         if lengths.is_some() && !same && opened == self.opened {
             // The library takes the first that fits, PostgreSQL the longest.
-            branches.sort_by_key(|branch| std::cmp::Reverse(branch.length));
+            branches.indirect_sort_by_key(|branch| std::cmp::Reverse(branch.length));
         }
         let length = if same { branches[0].length } else { None };
         let texts: Vec<String> = branches.into_iter().map(|branch| branch.text).collect();

@@ -8,6 +8,7 @@ use super::dictionary::{Token, analyze};
 use super::matching::holds;
 use super::parser::Kind;
 use crate::Call;
+use quorate_outline::IndirectSort;
 use quorate_types::budget::{Budget, TextBuilder};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::search::{Configuration, Query};
@@ -220,7 +221,7 @@ impl Document<'_> {
                 chosen.push(self.widened(piece, &chosen));
             }
         }
-        chosen.sort_by_key(|run| run.start);
+        chosen.indirect_sort_by_key(|run| run.start);
         Ok(chosen)
     }
 

@@ -2,6 +2,7 @@
 
 use super::matching::{holds, matching};
 use crate::Call;
+use quorate_outline::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::search::{Lexeme, MAX_PLACE, Node, Op, Operand, Position, Query, Term, lexemes};
 use quorate_types::{Value, interrupt};
@@ -37,7 +38,7 @@ impl<'v> Ranking<'v> {
     /// The distinct words of the query, in order.
     fn terms(&self) -> Vec<&Term> {
         let mut terms: Vec<&Term> = self.query.terms().collect();
-        terms.sort_by_key(|term| term.text.as_str());
+        terms.indirect_sort_by_key(|term| term.text.as_str());
         terms.dedup_by(|a, b| a.text == b.text);
         terms
     }
@@ -168,7 +169,7 @@ pub(super) fn by_covers(call: &Call<'_>) -> Result<Value> {
         let wanted = word.positions().filter(|it| terms.iter().any(|term| term.matches_weight(it.weight())));
         hits.extend(wanted.map(|position| (position, word.text)));
     }
-    hits.sort_by_key(|(position, _)| (position.place(), position.weight()));
+    hits.indirect_sort_by_key(|(position, _)| (position.place(), position.weight()));
     let (mut rank, mut covers, mut closeness, mut previous, mut from) = (0f64, 0f64, 0f64, None::<f64>, 0);
     while let Some((first, last)) = cover(root, &hits, from)? {
         let inverse: f64 = hits[first..=last].iter().map(|hit| 1.0 / f64::from(ranking.weight(hit.0))).sum();

@@ -14,6 +14,7 @@
 
 use super::codec::tagged;
 use super::{Partition, PartitionBound, Reference, Table, TableId};
+use quorate_outline::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -40,7 +41,7 @@ impl Table {
         let mut table = self.clone();
         if table.links.revision > 0 {
             table.referenced_by.retain(|reference| reference.suspended);
-            table.referenced_by.sort_by_key(|reference| reference.foreign_key);
+            table.referenced_by.indirect_sort_by_key(|reference| reference.foreign_key);
         }
         if table.links.has_bounds_below {
             table.partitioning = table.partitioning.map(|all| Arc::new(all.with_partitions(Vec::new())));
@@ -65,7 +66,7 @@ impl Table {
     /// A stored table as it would be if no partition had ever come or gone.
     pub fn without_partition_changes(mut self) -> Table {
         self.referenced_by.retain(|reference| reference.suspended);
-        self.referenced_by.sort_by_key(|reference| reference.foreign_key);
+        self.referenced_by.indirect_sort_by_key(|reference| reference.foreign_key);
         self.partitioning = self.partitioning.map(|all| Arc::new(all.with_partitions(Vec::new())));
         let revision = self.links.revision.saturating_sub(self.links.partition_changes);
         self.links = Links { revision, has_bounds_below: false, partition_changes: 0, ..self.links };
@@ -125,7 +126,7 @@ impl Additions {
             let reference =
                 |(child, foreign_key)| Reference { child, foreign_key, suspended: suspended.contains(&foreign_key) };
             table.referenced_by = keys.map(reference).collect();
-            table.referenced_by.sort_by_key(|reference| reference.foreign_key);
+            table.referenced_by.indirect_sort_by_key(|reference| reference.foreign_key);
         }
         if let Some(partitioning) = table.partitioning.as_mut().filter(|_| table.links.has_bounds_below) {
             let known = before.and_then(|before| before.partitioning.as_ref()).map_or(&[][..], |it| it.partitions());

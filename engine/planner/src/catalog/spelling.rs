@@ -18,6 +18,7 @@ use super::{
     system,
 };
 use crate::parser::Outline;
+use quorate_outline::IndirectSort;
 use quorate_types::{ObjectKind, Type};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -36,7 +37,7 @@ impl Stored {
         }
         let mut edits = self.respelling(catalog, database, None);
         edits.extend(table.into_iter().flat_map(|table| self.own_names(table)));
-        edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+        edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
         Cow::Owned(self.edited(edits).written().to_owned())
     }
 

@@ -26,6 +26,7 @@ use super::user_type::definer;
 use super::written_type::built_in_type;
 use super::{ColumnId, FIRST_USER_OID, definition, id_within};
 use crate::parser::parse_expr;
+use quorate_outline::IndirectSort;
 use quorate_types::error::Error;
 use quorate_types::{Type, TypeContext, Value, row};
 use sqlparser::ast;
@@ -250,7 +251,7 @@ impl Stored {
 
     /// A text with the meanings of its names.
     pub fn new(sql: String, mut places: Vec<NameRef>) -> Stored {
-        places.sort_by_key(|place| place.bytes.start);
+        places.indirect_sort_by_key(|place| place.bytes.start);
         places.dedup_by(|next, first| next.bytes.start < first.bytes.end);
         Stored { sql, places: Some(places), positional: Some(Vec::new()), has_addition: false }
     }

@@ -11,6 +11,7 @@ use crate::plan::cost::{self, Prices};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
 use crate::plan::{CompareOp, Expr};
 use crate::statistics::{ColumnStatistics, ColumnTests, Knowledge, TableStatistics, Test, constant};
+use quorate_outline::IndirectSort;
 use quorate_types::{Category, Type, Value, row};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -333,7 +334,7 @@ impl Estimator {
         }
         let mut wanted: Vec<(u32, usize, Type)> =
             read.iter().enumerate().filter_map(|(slot, id)| stored(id).map(|(id, ty)| (id, slot, ty))).collect();
-        wanted.sort_by_key(|(id, ..)| *id);
+        wanted.indirect_sort_by_key(|(id, ..)| *id);
         let decode = |bytes: &Vec<u8>| {
             let mut values = vec![Value::Null; read.len()];
             row::decode_row(bytes, &wanted, &mut values).ok().map(|()| values)

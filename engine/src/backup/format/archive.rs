@@ -168,7 +168,7 @@ impl Archive {
     pub(in crate::backup) async fn list(&self, folder: &str) -> Result<Vec<String>> {
         let listed = self.call(Verb::List, folder, Bytes::new()).await?.unwrap_or_default();
         let mut names: Vec<String> = String::from_utf8_lossy(&listed).lines().map(str::to_owned).collect();
-        names.sort();
+        names.sort_unstable();
         Ok(names)
     }
 

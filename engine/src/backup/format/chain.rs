@@ -12,6 +12,7 @@
 use super::archive::MANIFESTS;
 use super::seal::hex;
 use bincode::{Decode, Encode};
+use quorate_outline::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long small layers stay after a longer one covers them, in microseconds: a restore may be reading them.
@@ -105,7 +106,7 @@ pub(in crate::backup) struct Chain {
 
 impl Chain {
     pub fn new(mut links: Vec<Link>) -> Chain {
-        links.sort();
+        links.indirect_sort();
         let mut ways = BTreeMap::new();
         for link in &links {
             if link.is_base() || ways.contains_key(&(link.after, link.parent)) {
@@ -164,7 +165,7 @@ impl Chain {
     /// The manifests that are needed neither for the times from `since` on nor for the newest backup.
     pub fn expired(&self, now: u64, since: u64) -> Vec<Link> {
         let mut by_end = self.links.clone();
-        by_end.sort_by_key(|link| (std::cmp::Reverse(link.upto), link.after));
+        by_end.indirect_sort_by_key(|link| (std::cmp::Reverse(link.upto), link.after));
         let (mut wanted, mut covered_from) = (Vec::new(), u64::MAX);
         for link in by_end {
             if link.time >= since && (link.is_base() || link.after < covered_from) {

@@ -6,6 +6,7 @@ use super::parts::{card, lapse, link, tabs};
 use super::query::{Page, Row};
 use crate::sql::types::Value;
 use maud::{Markup, html};
+use quorate_outline::IndirectSort;
 use std::collections::BTreeMap;
 
 const HEAT: &str = "SELECT * FROM quorate.heat WHERE time > now() - interval '15 minutes'";
@@ -51,7 +52,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
         .filter(|row| requests(*row, of) > 0.0)
         .for_each(|row| tables.entry(row.int("relid")).or_default().push(row));
     let mut maps: Vec<Map> = tables.values().map(|rows| Map::of(rows, of, columns)).collect();
-    maps.sort_by(|one, other| other.total.total_cmp(&one.total));
+    maps.indirect_sort_by(|one, other| other.total.total_cmp(&one.total));
     let most = maps.iter().flat_map(|map| map.cells.values().copied()).fold(1.0, f64::max);
     let body = html! {
         (tabs(Kind::Heat, ("of", of), &[("", "All requests"), ("reads", "Reads"), ("writes", "Writes")]))

@@ -5,6 +5,7 @@ use super::parts::{amount, card, link, table, tabs};
 use super::query::{Page, Query, Row};
 use super::{Kind, nodes};
 use maud::{Markup, html};
+use quorate_outline::IndirectSort;
 
 pub(super) const PLACES: &str = "SELECT range_id, lease_holder, replicas, learners, lagging FROM quorate.ranges";
 const RANGES: &str = "SELECT * FROM quorate.ranges";
@@ -77,7 +78,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     };
     let mut chosen: Vec<Row<'_>> = ranges.rows().filter(|range| show != "troubled" || is_troubled(range)).collect();
     if show == "largest" {
-        chosen.sort_by_key(|range| std::cmp::Reverse(range.int("size_mb")));
+        chosen.indirect_sort_by_key(|range| std::cmp::Reverse(range.int("size_mb")));
     }
     let from = page.fields.get("from").parse().unwrap_or(0_usize).min(chosen.len());
     let range = |row: Row<'_>| {

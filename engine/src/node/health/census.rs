@@ -2,6 +2,7 @@
 
 use crate::error::Result;
 use crate::node::Inner;
+use quorate_outline::IndirectSort;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Feature, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span};
@@ -95,7 +96,7 @@ impl Inner {
         let listed = |all: &[SocketAddr]| all.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
         let others = addresses.iter().map(|(node, all)| (node.0, listed(all), connected.contains(node)));
         let mut members: Vec<_> = others.chain([(self.id.0, self.advertised.join(","), true)]).collect();
-        members.sort();
+        members.indirect_sort();
         let undamaged = &connected - &self.damaged_nodes();
         let damaged = BTreeMap::from_iter(self.running.store.damaged_replicas());
         let is_available = |view: &ReplicaView| {
@@ -150,7 +151,7 @@ impl Inner {
             self.inspect_leaders(&mut known).await;
         }
         let mut ranges: Vec<KnownRange> = known.into_values().collect();
-        ranges.sort_by(|a, b| a.descriptor.span.cmp(&b.descriptor.span));
+        ranges.indirect_sort_by(|a, b| a.descriptor.span.cmp(&b.descriptor.span));
         // Replicas and directory entries of an absorbed range last for a while.
         ranges.dedup_by(|later, earlier| {
             if later.descriptor.span.start == earlier.descriptor.span.start

@@ -15,6 +15,7 @@ use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepar
 use quorate_exec::cluster::{Boundary, SettingStatus, Trust, Warning, no_authority};
 use quorate_exec::monitor::{Answers, Monitor, Question};
 use quorate_net::identity::ServerCertificate;
+use quorate_outline::IndirectSort;
 
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::{Feature, NodeId, RangeId, ReplicaRole, Span, codec};
@@ -92,7 +93,7 @@ impl ClusterInfo for Inner {
         let mut ranges = Vec::from_iter(census.gaps().into_iter().map(unknown));
         ranges.extend(census.ranges.into_iter().map(status));
         ranges.retain(|range| range.span.overlaps(span));
-        ranges.sort_by(|a, b| a.span.cmp(&b.span));
+        ranges.indirect_sort_by(|a, b| a.span.cmp(&b.span));
         Ok(ranges)
     }
 

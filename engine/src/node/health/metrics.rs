@@ -15,6 +15,7 @@ use quorate_exec::backup::records;
 use quorate_exec::monitor::{Counts, Sample, State};
 use quorate_exec::subscription;
 use quorate_net::runtime::Instant;
+use quorate_outline::IndirectSort;
 use quorate_storage::{Histogram, NodeId, ReplicaRole, Role, Space};
 use quorate_txn::TxnId;
 use quorate_txn::history::holds;
@@ -81,7 +82,7 @@ impl Inner {
         stored.subscriptions = subscription::Status::all(&mut txn, self.runtime.wall()).await?;
         txn.rollback().await;
         stored.lost_holds = all.iter().filter(|hold| hold.lost).count();
-        all.sort_by_key(|hold| hold.id);
+        all.indirect_sort_by_key(|hold| hold.id);
         for hold in all.iter().filter(|hold| !hold.lost) {
             let kind = hold.name.split(':').next().unwrap_or_default();
             if !stored.holds.contains_key(kind) {

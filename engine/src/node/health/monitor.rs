@@ -6,6 +6,7 @@ use crate::node::dispatch::MONITOR;
 use crate::node::upkeep::rest;
 use futures::future::join_all;
 use quorate_exec::monitor::{Answers, Question};
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::TableId;
 use quorate_storage::{Engine, Error, Feature, Keyspace, NodeId, Span, codec};
 use std::collections::BTreeSet;
@@ -86,7 +87,7 @@ impl Inner {
             _ => return self.monitor.answer(question, &self.running.client),
         };
         let mut led: Vec<Span> = self.led_views().iter().map(|view| view.descriptor.span.clone()).collect();
-        led.sort();
+        led.indirect_sort();
         let parts = spans.iter().flat_map(|span| {
             let first = led.partition_point(|range| range.end <= span.start);
             led[first..].iter().map_while(move |range| range.intersect(span))

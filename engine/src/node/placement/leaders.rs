@@ -15,6 +15,7 @@
 
 use super::nearness::is_about;
 use super::survey::{LedRange, NodeState, Order, Survey};
+use quorate_outline::IndirectSort;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -91,7 +92,7 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
         if let Some(Order::Transfer(_, choices)) = step {
             choices.retain(|node| !survey.is_damaged(range, *node));
             let least = choices.iter().map(|node| cost(*node)).min().unwrap_or_default();
-            choices.sort_by_key(|node| {
+            choices.indirect_sort_by_key(|node| {
                 (!survey.is_preferred(*node), !is_about(cost(*node), least), loads.of(*node).leaders)
             });
             match choices.first() {

@@ -12,6 +12,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::node::Inner;
 use crate::node::upkeep::rest;
 use quorate_net::runtime::Instant;
+use quorate_outline::IndirectSort;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Feature, RangeId, Role, Span};
 use quorate_txn::api::{Reply, Request};
@@ -117,7 +118,7 @@ impl Inner {
 
     /// Tries to merge these ranges: every second one, then the others. Neighbours would refuse each other.
     async fn merge_all(&self, mut views: Vec<ReplicaView>, rule: MergeRule) -> Vec<(ReplicaView, Merged)> {
-        views.sort_by(|one, other| other.descriptor.span.cmp(&one.descriptor.span));
+        views.indirect_sort_by(|one, other| other.descriptor.span.cmp(&one.descriptor.span));
         let mut results = Vec::with_capacity(views.len());
         for first in 0..2 {
             let wave = Vec::from_iter(views.iter().skip(first).step_by(2));

@@ -4,6 +4,7 @@ use super::survey::{LedRange, Order, Report};
 use crate::node::Inner;
 use crate::node::start::tell;
 use futures::{StreamExt, stream};
+use quorate_outline::IndirectSort;
 use quorate_storage::store::{ChangeOutcome, Event, ReplicaView};
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeId, ReplicaRole, Role};
 use quorate_txn::timing::RAFT_TICK;
@@ -107,7 +108,9 @@ impl Inner {
                 // This node was the best place, so one that is near it is the next best. That one may be stopping too.
                 if round == 0 {
                     let is_far = |node| !self.router.distance(node).unwrap_or_default().is_zero();
-                    choices.sort_by_key(|node| (!self.members.locality(*node).is_within(&preferred), is_far(*node)));
+                    choices.indirect_sort_by_key(|node| {
+                        (!self.members.locality(*node).is_within(&preferred), is_far(*node))
+                    });
                 }
                 Some(Order::Transfer(view.descriptor.id, choices))
             };

@@ -6,6 +6,7 @@ use crate::node::Inner;
 use crate::node::dispatch::{DEMAND, LEADS, ORDERS, SURVEY};
 use futures::future::{join, join_all};
 use quorate_net::runtime::Instant;
+use quorate_outline::IndirectSort;
 use quorate_storage::{DIRECTORY_RANGE, Feature, NodeId, RangeId, ReplicaRole, Role, codec};
 use quorate_txn::router::Demand;
 use std::cmp::Reverse;
@@ -101,7 +102,7 @@ impl Inner {
         let mut ranges: Vec<LedRange> = reports.into_values().flat_map(|report| report.ranges).collect();
         // A deposed leader may report a range too.
         let age = |range: &LedRange| (Reverse((range.descriptor.generation, range.descriptor.conf_ver)), range.led_for);
-        ranges.sort_by(|a, b| (&a.descriptor.span.start, age(a)).cmp(&(&b.descriptor.span.start, age(b))));
+        ranges.indirect_sort_by(|a, b| (&a.descriptor.span.start, age(a)).cmp(&(&b.descriptor.span.start, age(b))));
         ranges.dedup_by_key(|range| range.descriptor.id);
         let (replication_factor, range_size) = (self.settings().replication_factor(), self.range_size(ranges.len()));
         Survey {

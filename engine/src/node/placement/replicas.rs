@@ -19,6 +19,7 @@
 
 use super::Locality;
 use super::survey::{LedRange, NodeState, Order, Survey, voters_among};
+use quorate_outline::IndirectSort;
 use quorate_storage::range::ReplicaChange::{AddLearner, Promote, Remove};
 use quorate_storage::range::{MemberChange, ReplicaChange};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ReplicaRole};
@@ -44,7 +45,7 @@ pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
     if planner.is_complete && is_calm {
         let mut idle: Vec<_> = survey.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()).collect();
         // Moving a range that is little used disturbs least.
-        idle.sort_by_key(|(range, _)| range.rate);
+        idle.indirect_sort_by_key(|(range, _)| range.rate);
         let mut least = planner.least_load();
         for (range, step) in idle {
             *step = planner.begin_move(range, least);

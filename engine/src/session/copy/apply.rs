@@ -10,6 +10,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::session::cancel::unless_stopped;
 use crate::session::{ExecuteMode, Execution, Prepared, Session};
 use quorate_exec::{Replica, Streamed};
+use quorate_outline::IndirectSort;
 use quorate_pgclient::replication::{Change, Relation};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::trigger::Events;
@@ -74,7 +75,7 @@ impl Session {
             groups.entry(relation(streamed)).or_insert_with(|| (at, Vec::new())).1.push(streamed);
         }
         let mut groups = Vec::from_iter(groups.into_values());
-        groups.sort_by_key(|(first, _)| *first);
+        groups.indirect_sort_by_key(|(first, _)| *first);
         let mut fires = false;
         for (_, group) in &groups {
             let target = applier.target(relation(group[0]))?;

@@ -55,7 +55,7 @@ async fn rows(session: &mut Session) -> Vec<String> {
     let text = answer(session, "SELECT concat_ws(' ', a, b, c) FROM t").await;
     let mut rows: Vec<String> = text.lines().skip(1).map(str::to_owned).collect();
     rows.pop();
-    rows.sort();
+    rows.sort_unstable();
     rows
 }
 
@@ -102,7 +102,7 @@ async fn a_batch_has_the_effect_of_its_changes_one_by_one() {
             let mut call = || (0..length).map(|_| random_change(&mut rng, &mut model, key == 1)).collect();
             apply(&mut session, &mut applier, vec![call(), call()]).await.unwrap();
             let mut expected: Vec<String> = model.iter().map(|row| row.join(" ")).collect();
-            expected.sort();
+            expected.sort_unstable();
             assert_eq!(rows(&mut session).await, expected, "{definition}");
         }
         run_all(&mut session, &["DROP TABLE t"]).await;

@@ -5,6 +5,7 @@ use crate::error::is_significant;
 use crate::lex::token_cursor::{Cursor, is_word};
 use crate::statement::StatementKind;
 use crate::statement::definition::Definition;
+use quorate_outline::IndirectSort;
 use quorate_types::error::Result;
 use sqlparser::ast;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
@@ -150,7 +151,7 @@ fn schema_with_elements(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
     if elements.is_empty() {
         return Ok(None);
     }
-    elements.sort_by_key(|(order, _)| *order);
+    elements.indirect_sort_by_key(|(order, _)| *order);
     let schema = Box::new(statement(cursor, &tokens[..starts[0]])?);
     Ok(Some(Definition::CreateSchema { schema, elements: elements.into_iter().map(|(_, sql)| sql).collect() }))
 }

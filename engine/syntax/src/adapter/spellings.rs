@@ -18,6 +18,7 @@
 use super::dialect::{is_other_operator, keyword};
 use crate::error::is_significant;
 use crate::lex::token_cursor::is_word;
+use quorate_outline::IndirectSort;
 use quorate_types::identifier::is_reserved_word;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Whitespace};
@@ -103,7 +104,7 @@ fn samples(tokens: &mut Vec<TokenWithSpan>) {
         added.push(after(end - 1, Token::RParen));
     }
     replaced.into_iter().for_each(|(place, new)| tokens[place].token = new);
-    added.sort_by_key(|(place, _)| *place);
+    added.indirect_sort_by_key(|(place, _)| *place);
     insert_all(tokens, added);
 }
 

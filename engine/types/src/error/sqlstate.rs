@@ -257,7 +257,7 @@ mod tests {
     fn codes_are_unique_and_named() {
         let mut codes: Vec<_> = SqlState::all().iter().map(|(code, _)| *code).collect();
         let listed = codes.len();
-        codes.sort();
+        codes.sort_unstable();
         codes.dedup();
         assert_eq!(codes.len(), listed);
         assert_eq!(SqlState::UNIQUE_VIOLATION.name(), Some("unique_violation"));

@@ -105,6 +105,7 @@ impl VectorBuilder {
     /// The vector, with at most `most` positions for a word. A position that is given twice has the greater weight.
     pub fn finish(mut self, most: usize) -> Result<Value> {
         let order = |position: &Option<Position>| position.map(|it| (it.place(), 3 - it.weight()));
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.words.sort_unstable_by(|a, b| a.0.as_str().cmp(b.0.as_str()).then_with(|| order(&a.1).cmp(&order(&b.1))));
         self.words.dedup_by(|a, b| a.0 == b.0 && a.1.map(Position::place) == b.1.map(Position::place));
         let (mut bytes, mut count) = (vec![0; 4], 0u32);

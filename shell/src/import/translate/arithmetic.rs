@@ -169,7 +169,7 @@ fn divisor(value: &Expr, sql: &str) -> String {
 
 fn both(mut conditions: Vec<String>, others: Vec<String>) -> Vec<String> {
     conditions.extend(others);
-    conditions.sort();
+    conditions.sort_unstable();
     conditions.dedup();
     conditions
 }

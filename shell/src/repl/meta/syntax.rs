@@ -47,7 +47,7 @@ fn pages_about(words: &str) -> Vec<&'static str> {
 
 fn list() -> String {
     let mut names: Vec<String> = statements().map(|(name, _)| format!("{name:WIDTH$}")).collect();
-    names.sort();
+    names.sort_unstable();
     let lines = names.chunks(3).map(|names| format!("  {}", names.concat().trim_end()));
     format!("\\h NAME shows the syntax of:\n{}", Vec::from_iter(lines).join("\n"))
 }

@@ -10,6 +10,7 @@ use super::inventory::{Inventory, TableRecord};
 use super::table::{self, Table};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
+use quorate_outline::IndirectSort;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -59,8 +60,10 @@ impl Version {
             version.bytes[record.keyspace as usize] += record.bytes;
         }
         for [newest_first, sorted @ ..] in &mut version.keyspaces {
-            newest_first.sort_by_key(|placed| std::cmp::Reverse((placed.record.newest, placed.table.id)));
-            sorted.iter_mut().for_each(|level| level.sort_by(|a, b| a.record.smallest.cmp(&b.record.smallest)));
+            newest_first.indirect_sort_by_key(|placed| std::cmp::Reverse((placed.record.newest, placed.table.id)));
+            sorted
+                .iter_mut()
+                .for_each(|level| level.indirect_sort_by(|a, b| a.record.smallest.cmp(&b.record.smallest)));
         }
         version
     }

@@ -19,7 +19,7 @@ fn fill(log: &DiskLog, first: u64, count: u64, bytes: usize) {
 fn rewrite_files(dir: &Path) -> Vec<PathBuf> {
     let files = fs::read_dir(dir).unwrap().map(|file| file.unwrap().path());
     let mut files: Vec<_> = files.filter(|path| path.extension().is_some_and(|end| end == "rewrite")).collect();
-    files.sort();
+    files.sort_unstable();
     files
 }
 

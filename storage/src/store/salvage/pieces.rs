@@ -15,6 +15,7 @@ use crate::keys::local_key;
 use crate::range::local;
 use crate::{Error, FIRST_USER_RANGE, Keyspace, Op, RangeDescriptor, Span, codec};
 use bincode::{Decode, Encode};
+use quorate_outline::IndirectSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -77,8 +78,9 @@ pub fn pieces(survivors: &[Survivor], cuts: &[&[u8]]) -> Result<Vec<Piece>, Erro
     // The rows of a system range refer to each other, so they all come from one replica.
     replicas.retain(|it| it.range.id >= FIRST_USER_RANGE || it.hole().is_none());
     // Oldest first, so that newer replicas overwrite older ones. Among equals the first sound survivor wins: it needs no copy.
-    replicas
-        .sort_by_key(|it| (it.range.generation, it.applied.term, it.applied.index, it.harm.is_none(), Reverse(it.at)));
+    replicas.indirect_sort_by_key(|it| {
+        (it.range.generation, it.applied.term, it.applied.index, it.harm.is_none(), Reverse(it.at))
+    });
     let patches = |hole: Span| {
         let parts = overlay(&replicas, Replica::readable, &[&hole.start, &hole.end]).into_iter();
         let inside = parts.filter(|(span, _)| hole.covers(span));

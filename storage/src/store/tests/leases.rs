@@ -7,6 +7,7 @@ use crate::store::event::{ChangeOutcome, Event};
 use crate::store::lease::Said;
 use crate::store::{Lease, RaftBody, Role, StoreSettings};
 use crate::{Command, NodeId, Outcome, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole};
+use quorate_outline::IndirectSort;
 use std::sync::Arc;
 use tokio::sync::oneshot::channel;
 
@@ -269,7 +270,7 @@ fn nothing_counts_that_is_not_durable_or_of_another_term() {
             voter.speak(of, &mut reply, durable);
             reply
         });
-        replies.sort_by_key(|reply| format!("{reply:?}"));
+        replies.indirect_sort_by_key(|reply| format!("{reply:?}"));
         replies
     };
     let reply = |granted| RaftBody::HeartbeatReply { commit: 0, round: None, granted };

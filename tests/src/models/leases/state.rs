@@ -36,6 +36,7 @@ impl State {
         let mut order = [0, 1, 2];
         let key = |n: &usize| self.groups.map(|nodes| nodes[*n]);
         match change {
+            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             Change::Nothing | Change::Split => order.sort_by_key(key),
             Change::Shrink if key(&0) > key(&2) => order = [2, 1, 0],
             Change::Grow if key(&1) > key(&2) => order = [0, 2, 1],

@@ -75,7 +75,7 @@ pub async fn as_of(connection: &mut dyn Connection, id: i64) -> Result<Tables, T
 pub async fn rows(connection: &mut dyn Connection, table: &str) -> Result<Vec<String>, TargetError> {
     let rows = connection.query(&format!("SELECT to_jsonb(t)::text FROM {table} t")).await?;
     let mut rows: Vec<String> = rows.iter().map(|row| document(row[0].text()).to_string()).collect();
-    rows.sort();
+    rows.sort_unstable();
     Ok(rows)
 }
 
@@ -102,7 +102,7 @@ impl Replica {
     pub fn tables(&self) -> Tables {
         let sorted = |rows: &BTreeMap<String, Value>| {
             let mut rows: Vec<String> = rows.values().map(Value::to_string).collect();
-            rows.sort();
+            rows.sort_unstable();
             rows
         };
         self.0.iter().map(|(name, rows)| (name.clone(), sorted(rows))).collect()

@@ -3,6 +3,7 @@
 use super::world::{World, key};
 use crate::history::{ChangeScan, Interval, KeyChange, OrderedChanges, holds};
 use crate::{Client, Error, TxnId};
+use quorate_outline::IndirectSort;
 use quorate_storage::Span;
 use std::time::Duration;
 
@@ -42,7 +43,7 @@ async fn pages_end_within_a_key_and_passes_within_a_transaction() {
         }
         assert!(all == expected, "within {most_bytes} bytes");
     }
-    expected.sort_by_key(|change| (change.key.clone(), std::cmp::Reverse(change.id)));
+    expected.indirect_sort_by_key(|change| (change.key.clone(), std::cmp::Reverse(change.id)));
     assert!(by_key(client, wanted).await.unwrap() == expected);
 }
 

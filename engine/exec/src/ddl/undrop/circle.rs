@@ -6,6 +6,7 @@
 //! their last definitions.
 
 use super::Dropped;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Descriptor, Shared, Table, TableId, Tie};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -120,7 +121,7 @@ pub(super) fn members(dropped: &Dropped) -> Vec<Member> {
         members.extend(needed.remove(&id));
         waiting.extend(users.remove(&id).unwrap_or_default());
     }
-    members.sort_by_key(|member| (member.head.id() != named, member.head.id()));
+    members.indirect_sort_by_key(|member| (member.head.id() != named, member.head.id()));
     let ids: BTreeSet<u32> = members.iter().flat_map(Member::ids).collect();
     for table in members.iter_mut().flat_map(Member::tables_mut) {
         table.foreign_keys.retain(|key| ids.contains(&key.parent.0));

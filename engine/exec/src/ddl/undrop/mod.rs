@@ -22,6 +22,7 @@ use crate::history::{descriptors, need_changes};
 use crate::sequence;
 use circle::Member;
 use names::Names;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::{
@@ -273,7 +274,7 @@ async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> 
             found => break found?,
         }
     };
-    candidates.sort_by_key(|(by, _)| *by);
+    candidates.indirect_sort_by_key(|(by, _)| *by);
     while let Some((by, table)) = candidates.pop() {
         let txn = client.begin_as_of(TxnId(by.0 - 1)).await?;
         let then = CatalogCache::new().at(&txn).await?;

@@ -9,6 +9,7 @@ use super::super::user_type::refreshed_table;
 use super::super::writer::Writer;
 use super::{Dropped, Names, describe_then, needs, schema_now};
 use crate::eval::Notice;
+use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
     CatalogView, Dependency, Described, ForeignKey, NameKind, Object, Part, Reference, Shared, Table, TableId, Tie,
@@ -134,7 +135,7 @@ async fn restore_references(writer: &mut Writer<'_, '_>, dropped: &Dropped, pare
     let mut children: Vec<&Table> =
         children.into_iter().filter_map(|id| dropped.then.table(id)).map(|it| &**it).chain(&dropped.returned).collect();
     // A partitioned table passes its keys on to the partitions that it has now.
-    children.sort_by_key(|old| writer.view.table(old.id).map(|table| writer.view.ancestors(table).count()));
+    children.indirect_sort_by_key(|old| writer.view.table(old.id).map(|table| writer.view.ancestors(table).count()));
     for old in children {
         for key in old.foreign_keys.iter().filter(|key| parents.contains(&key.parent.0)) {
             let Some(child) = writer.view.table(old.id).cloned() else { continue };

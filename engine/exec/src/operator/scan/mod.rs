@@ -253,7 +253,7 @@ impl ScanOperator {
         for span in spans {
             keys.extend(point_key(&layout.index, span, context.env)?);
         }
-        keys.sort();
+        keys.sort_unstable();
         keys.dedup();
         if scan.reverse {
             keys.reverse();

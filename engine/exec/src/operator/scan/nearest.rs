@@ -374,6 +374,7 @@ impl Search {
                 self.found.push(Found { distance, row: std::mem::take(&mut row) });
             }
         }
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.found.sort_by(|one, other| one.distance.total_cmp(&other.distance));
         interrupt::turn(self.found.len()).await
     }

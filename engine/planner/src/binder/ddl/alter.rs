@@ -19,6 +19,7 @@ use crate::catalog::{Index, Relation, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
 use crate::plan::ddl::AlterAction;
+use quorate_outline::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, AlterColumnOperation as A, AlterTableOperation as Op, Spanned};
 
@@ -86,7 +87,7 @@ impl Binder<'_> {
                 steps.extend(options.map(|(pass, option)| (pass, Step::Constraint(definition, option))));
             }
         }
-        steps.sort_by_key(|(pass, _)| *pass);
+        steps.indirect_sort_by_key(|(pass, _)| *pass);
         let mut planned = Vec::with_capacity(steps.len());
         let (mut taken, mut seen, mut types) = (Vec::new(), Table::clone(&table), Vec::new());
         let mut steps = steps.into_iter().peekable();

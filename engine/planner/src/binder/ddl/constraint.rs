@@ -11,6 +11,7 @@ use crate::plan::Expr;
 use crate::plan::ddl::{NewCheck, NewForeignKey, NewIndex};
 use crate::plan::dml::TableCheck;
 use crate::plan::rules::may_refer;
+use quorate_outline::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use std::collections::BTreeSet;
@@ -48,7 +49,7 @@ impl Binder<'_> {
             Some((column, places.span(*span)?))
         });
         let mut named: Vec<_> = named.collect();
-        named.sort_unstable_by_key(|(_, bytes)| *bytes);
+        named.indirect_sort_by_key(|(_, bytes)| *bytes);
         named.dedup();
         Ok(named)
     }

@@ -13,6 +13,7 @@ use crate::parser::Like;
 use crate::plan::Ddl;
 use crate::plan::ddl::{CreateTable, NewIndex};
 use crate::plan::logical::Query;
+use quorate_outline::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, can_cast};
 use sqlparser::ast::{self, Spanned};
@@ -380,7 +381,7 @@ impl Binder<'_> {
         for constraint in &create.constraints {
             declared.extend(self.table_key(table, constraint)?);
         }
-        declared.sort_by_key(|key| key.kind != KeyKind::Primary);
+        declared.indirect_sort_by_key(|key| key.kind != KeyKind::Primary);
         let mut keys: Vec<Key> = Vec::with_capacity(declared.len());
         for key in declared {
             match keys.iter_mut().find(|known| key.kind != KeyKind::Primary && known.is_same(&key)) {

@@ -10,6 +10,7 @@ use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Column, DomainCheck, UserType};
 use crate::parser::{Attribute, DomainClause};
 use crate::plan::{Ddl, Expr, Need, TypeChange, Validation, ValueRule};
+use quorate_outline::IndirectSort;
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::Form;
@@ -138,7 +139,7 @@ impl Binder<'_> {
                 let name = check_name(domain, name.as_ref())?;
                 let (stored, condition) = self.store_condition(&domain.value_table(), condition, "CHECK")?;
                 domain.checks.push(DomainCheck { id: 0, name: name.clone(), condition: stored, validated: !not_valid });
-                domain.checks.sort_by(|a, b| a.name.cmp(&b.name));
+                domain.checks.indirect_sort_by(|a, b| a.name.cmp(&b.name));
                 return Ok((!not_valid).then(|| ValueRule::Check { domain: domain.ty.clone(), name, condition }));
             }
         }
@@ -256,6 +257,6 @@ pub(in crate::binder) fn place_of(domain: &UserType, name: &ast::Ident) -> Resul
 pub(super) fn rename_check(mut domain: UserType, name: &ast::Ident, to: &ast::Ident) -> Result<Ddl> {
     let (at, name) = (place_of(&domain, name)?, check_name(&domain, Some(to))?);
     domain.checks[at].name = name;
-    domain.checks.sort_by(|a, b| a.name.cmp(&b.name));
+    domain.checks.indirect_sort_by(|a, b| a.name.cmp(&b.name));
     Ok(changed(domain))
 }

@@ -19,6 +19,7 @@ use crate::catalog::spelling::Edits;
 use crate::catalog::system::PG_CATALOG;
 use crate::parser::{Outline, bytes_of, parse_expr, room_of};
 use crate::plan::Expr;
+use quorate_outline::IndirectSort;
 use quorate_types::error::Result;
 use quorate_types::{Type, meter};
 use sqlparser::ast::{self, BinaryOperator, Spanned};
@@ -51,7 +52,7 @@ pub(in crate::binder) fn with_schemas<'a>(
     });
     let members = notes.ok().and_then(|notes| notes.members).unwrap_or_default();
     let mut edits: Edits = members.into_values().flatten().collect();
-    edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+    edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
     Stored::bare(sql).edited(edits).written().to_owned()
 }
 

@@ -18,6 +18,7 @@ use crate::binder::expr::operator_schema::comparison_extension;
 use crate::binder::expr::{is_row, symmetric_bound};
 use crate::catalog::Stored;
 use crate::parser::{Outline, bytes_of};
+use quorate_outline::IndirectSort;
 use quorate_types::{Type, common_type, meter};
 use sqlparser::ast::{self, Expr as E, Spanned};
 use std::ops::Range;
@@ -233,7 +234,7 @@ impl Binder<'_> {
             let moved = |at: usize| at.saturating_sub(bytes.start);
             edits.extend(within.map(|(place, text)| (moved(place.start)..moved(place.end), text.clone())));
         });
-        edits.sort_by_key(|(place, _)| (place.start, place.end));
+        edits.indirect_sort_by_key(|(place, _)| (place.start, place.end));
         Stored::bare(self.context.sql.get(bytes.clone()).unwrap_or_default()).edited(edits).written().to_owned()
     }
 }

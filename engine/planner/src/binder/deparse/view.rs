@@ -21,6 +21,7 @@ use crate::catalog::routine::Routine;
 use crate::catalog::stored::{Name, NameRef, Source};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table, View, quote_ident};
 use crate::parser::{Outline, room_of};
+use quorate_outline::IndirectSort;
 use quorate_types::error::{Error, Result};
 use quorate_types::{ObjectKind, TypeContext};
 use sqlparser::ast::{SelectItem, SetExpr};
@@ -118,7 +119,7 @@ impl<'t> Text<'t> {
     }
 
     fn finish(mut self) -> String {
-        self.edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+        self.edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
         let text = self.catalog.with_stars_listed(&self.view.query.edited(self.edits));
         self.catalog.with_built_in_calls(self.path, &text).into_owned()
     }

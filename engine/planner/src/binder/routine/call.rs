@@ -16,6 +16,7 @@ use crate::plan::bound::Bound;
 use crate::plan::collation::Derivation;
 use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind, columns_of};
 use crate::plan::{CompareOp, Expr, Need, RoutineCall, TableFunction, Volatility};
+use quorate_outline::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type};
 use sqlparser::ast;
@@ -232,7 +233,7 @@ impl Binder<'_> {
         // That release also let a routine take the very place of an extension's.
         own.retain(|own| !candidates.iter().any(|it| it.schema == home && it.input_types() == own.input_types()));
         own.extend_from_slice(candidates);
-        own.sort_by_key(|routine| schemas.iter().position(|it| *it == routine.schema).unwrap_or(usize::MAX));
+        own.indirect_sort_by_key(|routine| schemas.iter().position(|it| *it == routine.schema).unwrap_or(usize::MAX));
         contest(catalog, &own, arguments, !self.is_new_text())
     }
 

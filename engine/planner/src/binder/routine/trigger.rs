@@ -11,6 +11,7 @@ use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table}
 use crate::parser::CreateTrigger;
 use crate::plan::logical::{Col, Rel};
 use crate::plan::{BoundTrigger, Ddl, Expr, Need, RoutineCall, RoutineChange, Triggers};
+use quorate_outline::IndirectSort;
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -71,7 +72,7 @@ impl Binder<'_> {
                 list.push(self.bound_trigger(table, owner, trigger)?);
             }
         }
-        list.sort_by(|one, other| one.trigger.name.cmp(&other.trigger.name));
+        list.indirect_sort_by(|one, other| one.trigger.name.cmp(&other.trigger.name));
         Ok((!list.is_empty()).then(|| Arc::new(Triggers { table: table.clone(), events, list })))
     }
 

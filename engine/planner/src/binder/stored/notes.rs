@@ -14,6 +14,7 @@ use crate::catalog::{ColumnId, Stored, quote_ident};
 use crate::parser::{Outline, bytes_of};
 use crate::plan::Expr;
 use crate::plan::logical::ColId;
+use quorate_outline::IndirectSort;
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Type, Value};
 use sqlparser::tokenizer::Span;
@@ -372,7 +373,7 @@ impl Notes {
         edits.extend(self.columns_as_fields.iter().filter_map(column).flatten());
         let cast = |(span, ty): &(Span, String)| bytes_of(*span).map(|it| (it.end..it.end, format!("::{ty}")));
         edits.extend(self.casts.citext_strings.iter().filter_map(cast));
-        edits.sort_by_key(|(bytes, _)| bytes.start);
+        edits.indirect_sort_by_key(|(bytes, _)| bytes.start);
         edits.dedup();
         edits
     }
@@ -434,7 +435,7 @@ impl Notes {
         edits.extend(self.text_casts(outline));
         edits.extend(self.unaliased.iter().filter_map(|span| implicit_alias(outline, *span)));
         places.retain(|place| outline.text.get(place.bytes.clone()).is_some());
-        edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+        edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
         edits.dedup();
         let stored = Stored::new(outline.text.to_owned(), places).with_positional(positional.into_iter().collect());
         stored.with_addition(self.has_addition).edited(edits)

@@ -18,6 +18,7 @@ use crate::catalog::stored::{Name, NameRef, Source};
 use crate::catalog::{ColumnId, Stored, Table, TableId, quote_ident};
 use crate::parser::{Outline, bytes_of};
 use crate::plan::logical::ColId;
+use quorate_outline::IndirectSort;
 use quorate_types::Type;
 use quorate_types::error::Result;
 use sqlparser::ast;
@@ -55,7 +56,7 @@ impl<'a> Binder<'a> {
             edits.extend(notes.spelling(&outline));
             edits.extend(value_labels(&outline, &notes));
             edits.extend(in_order(sql, notes.spelled));
-            edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+            edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
             edits.dedup();
             Stored::bare(sql).edited(edits).written().clone_into(&mut text);
         }
@@ -213,7 +214,7 @@ fn in_order(text: &str, spelled: Vec<(Span, String)>) -> Vec<(Range<usize>, Stri
         Some((start..end, format!("{}{spelled}{}", touches(bytes[..start].last()), touches(bytes.get(end)))))
     };
     let mut edits: Vec<_> = spelled.into_iter().filter_map(edit).collect();
-    edits.sort_by_key(|(bytes, _)| bytes.start);
+    edits.indirect_sort_by_key(|(bytes, _)| bytes.start);
     edits.dedup_by(|next, first| next.0.start < first.0.end);
     edits
 }

@@ -19,6 +19,7 @@ use crate::plan::logical::{Col, ColId, Query, Rel, renumber};
 use crate::plan::rules::{ViewCheck, ViewCondition};
 use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, Needs};
+use quorate_outline::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::stack::Room;
 use sqlparser::ast::{self, SetExpr, TableFactor};
@@ -116,7 +117,7 @@ impl Written {
         for level in self.levels.iter().rev() {
             let mut shown: Vec<_> = level.view.visible_columns().zip(&level.columns).collect();
             // Of a column that is shown twice, a default of its own counts.
-            shown.sort_by_key(|((_, own), _)| own.shown_default().is_some());
+            shown.indirect_sort_by_key(|((_, own), _)| own.shown_default().is_some());
             for ((_, own), col) in shown {
                 let Some(column) = self.place_of(col).map(|place| &mut table.columns[place]) else { continue };
                 let of_domain = catalog.user_type(column.ty.oid()).and_then(|domain| domain.shown_default());

@@ -16,6 +16,7 @@ use super::role::{Ownership, Role};
 use super::{Descriptor, Record, SearchPath, VirtualTable, links, system};
 use crate::parser;
 use imbl::{OrdMap, OrdSet};
+use quorate_outline::IndirectSort;
 use quorate_types::identifier::{MAX_NAME, cut_name};
 use quorate_types::stack::Room;
 use std::collections::BTreeMap;
@@ -417,7 +418,7 @@ impl CatalogView {
         self.note(|| Lookup::Everything);
         let owned = self.owned_sequences.range((table, 0)..=(table, u32::MAX));
         let mut sequences: Vec<&Arc<Sequence>> = owned.filter_map(|(_, id)| self.get(*id)).collect();
-        sequences.sort_by_key(|sequence| sequence.owned_by);
+        sequences.indirect_sort_by_key(|sequence| sequence.owned_by);
         sequences.into_iter()
     }
 

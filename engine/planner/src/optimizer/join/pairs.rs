@@ -1,6 +1,7 @@
 //! The pairs of connected sets of leaves that an edge connects, each once (Moerkotte and Neumann, DPccp).
 
 use super::graph::{Set, members};
+use quorate_outline::IndirectSort;
 
 /// Beyond this many pairs, the search is greedy.
 const MOST_PAIRS: usize = 10_000;
@@ -22,7 +23,7 @@ pub(super) fn connected_pairs(adjacent: &[Set]) -> Option<Vec<(Set, Set)>> {
             })
         })?;
     }
-    pairs.sort_by_key(|(left, right)| (left | right).count_ones());
+    pairs.indirect_sort_by_key(|(left, right)| (left | right).count_ones());
     Some(pairs)
 }
 

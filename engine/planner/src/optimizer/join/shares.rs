@@ -8,6 +8,7 @@ use super::graph::{Graph, Leaf, Set, members, single};
 use crate::optimizer::estimate::Estimator;
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, JoinKind};
+use quorate_outline::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The share of rows that a semi or anti join keeps if statistics do not say.
@@ -39,7 +40,7 @@ pub(super) fn estimate(graph: &mut Graph, estimator: &Estimator) {
     }
     // A join applies the first edge of a class: that of a composite key, or else the least selective one.
     let mut edges: Vec<_> = std::mem::take(&mut graph.edges).into_iter().zip(widths).collect();
-    edges.sort_by(|(one, width), (other, other_width)| match (one.class, other.class) {
+    edges.indirect_sort_by(|(one, width), (other, other_width)| match (one.class, other.class) {
         (Some(_), Some(_)) => other_width.cmp(width).then(other.share.total_cmp(&one.share)),
         (one, other) => one.is_some().cmp(&other.is_some()),
     });

@@ -73,14 +73,14 @@ fn objects_in(catalog: &CatalogView, parent: u32) -> Vec<(u8, String)> {
         objects.push((object.tag(), object.name().shown().to_owned()));
         objects.extend(objects_in(catalog, object.id()));
     }
-    objects.sort();
+    objects.sort_unstable();
     objects
 }
 
 fn files(store: &Path, folder: &str) -> Vec<PathBuf> {
     let entries = |path: &Path| Vec::from_iter(std::fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
     let mut files = entries(&entries(store).into_iter().find(|path| path.is_dir()).unwrap().join(folder));
-    files.sort();
+    files.sort_unstable();
     files
 }
 

@@ -101,7 +101,7 @@ fn normalized(answer: &str, sql: &str) -> String {
         .collect();
     let outermost = sql.rsplit(')').next().unwrap_or_default().to_lowercase();
     if !outermost.contains("order by") && lines.len() > 1 {
-        lines[1..].sort();
+        lines[1..].sort_unstable();
     }
     lines.iter().map(|line| format!("{line}\n")).collect()
 }
@@ -174,7 +174,7 @@ fn scripts() -> Vec<PathBuf> {
     let files = std::fs::read_dir(folder()).unwrap().map(|entry| entry.unwrap().path());
     let is_script = |path: &PathBuf| path.extension().is_some_and(|it| it == "sql") && !path.ends_with("schema.sql");
     let mut scripts: Vec<PathBuf> = files.filter(is_script).collect();
-    scripts.sort();
+    scripts.sort_unstable();
     scripts
 }
 

@@ -11,6 +11,7 @@ use super::{BaseCast, BaseType};
 use crate::budget::Budget;
 use crate::error::{Error, Result, SqlState};
 use crate::{CastKind, Json, Text, Type, Value, binary, interrupt, oid};
+use quorate_outline::IndirectSort;
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -123,7 +124,7 @@ pub fn from_pairs<'a>(pairs: impl IntoIterator<Item = Pair<'a>>) -> Result<Value
         budget.grow(size_of::<Pair<'_>>() + key.len() + value.map_or(0, str::len))?;
         sorted.push((key, value));
     }
-    sorted.sort_by(|one, other| by_key(one.0.as_bytes(), other.0.as_bytes()));
+    sorted.indirect_sort_by(|one, other| by_key(one.0.as_bytes(), other.0.as_bytes()));
     sorted.dedup_by_key(|pair| pair.0);
     let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(8 * sorted.len()));
     for string in sorted.iter().flat_map(|(key, value)| [Some(*key), *value]) {

@@ -129,7 +129,7 @@ impl Run {
             self.possible.push(self.model.clone());
             engine.write(old)?;
             let mut keys: Vec<Vec<u8>> = (0..20).map(|_| self.key()).filter(|key| span.contains(key)).collect();
-            keys.sort();
+            keys.sort_unstable();
             keys.dedup();
             let put = |key: &Vec<u8>| Op::Put { keyspace, key: key.clone(), value: vec![7; 40] };
             batches.extend(keys.chunks(3).map(|keys| Ok(keys.iter().map(put).collect::<Vec<Op>>())));
@@ -167,7 +167,7 @@ impl Run {
         }
         assert_eq!(lent, expected);
         let mut borders: Vec<Vec<u8>> = (0..12).map(|_| self.key()).filter(|key| span.contains(key)).collect();
-        borders.sort();
+        borders.sort_unstable();
         let mut cursor = engine.span_cursor(keyspace, &span);
         for pair in borders.windows(2) {
             // Spans are left out, read in part, and read to their end.
