@@ -9,7 +9,7 @@ use crate::eval::Notice;
 use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::{Acl, AclChange, GrantRoles, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{ColumnId, DefaultAcl, Descriptor, Ownership, Relation, RoleId, SchemaId};
-use quorate_planner::parser::{Grant, GrantedOn, RoleSpec};
+use quorate_planner::parser::{Grant, RoleSpec};
 use quorate_planner::plan::needs::{denied_object, must_be_member, object_name};
 use quorate_types::error::{Error, Result, SqlState};
 
@@ -88,8 +88,8 @@ fn grantees(writer: &Writer<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> 
 pub async fn rights(
     writer: &mut Writer<'_, '_>,
     grant: &Grant,
-    on: &GrantedOn,
     objects: &[(ObjectClass, u32)],
+    as_tables: bool,
 ) -> Result<()> {
     if let Some(by) = &grant.by
         && role_of(writer, by)?.id != writer.actor().role
@@ -97,7 +97,6 @@ pub async fn rights(
         return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, "grantor must be current user"));
     }
     let grantees = grantees(writer, &grant.grantees)?;
-    let as_tables = matches!(on, GrantedOn::Tables(_) | GrantedOn::AllIn("tables", _));
     for (class, id) in objects.iter().copied() {
         let mut wanted = wanted(grant, class, as_tables)?;
         let foreign = wanted.rights.without(class.all());

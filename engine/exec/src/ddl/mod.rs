@@ -66,6 +66,7 @@ use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{CatalogView, RoleId, SchemaId, Shared};
 use quorate_planner::parser::Access;
 use quorate_planner::plan::Ddl;
+use quorate_planner::plan::ddl::AccessChange;
 use quorate_storage::Feature;
 use quorate_txn::Isolation;
 use quorate_types::error::{Error, Result};
@@ -248,7 +249,7 @@ async fn change_in(
         Ddl::SplitAt { table, index, rows, unpins } => {
             splits = boundaries(writer.context, table, *index, rows, *unpins)?
         }
-        Ddl::Access { statement, objects } => Box::pin(access(&mut writer, statement, objects)).await?,
+        Ddl::Access(change) => Box::pin(access(&mut writer, change)).await?,
         Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
     }
     user_type::refresh_users(&mut writer, &view).await?;
@@ -282,9 +283,12 @@ async fn keep_named(writer: &mut Writer<'_, '_>) -> Result<()> {
 }
 
 /// Statements about roles and rights.
-async fn access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(ObjectClass, u32)]) -> Result<()> {
+async fn access(writer: &mut Writer<'_, '_>, change: &AccessChange) -> Result<()> {
     let facts = writer.context.env.facts.clone();
-    change_access(writer, statement, objects).await?;
+    match change {
+        AccessChange::Roles(statement) => change_roles(writer, statement).await?,
+        AccessChange::Rights { grant, objects, as_tables } => grant::rights(writer, grant, objects, *as_tables).await?,
+    }
     // The changes would take effect in this transaction at once, although they rest on revoked attributes or
     // memberships.
     let roles = facts.catalog.roles_of(facts.actor.role, facts.database_id, false);
@@ -294,7 +298,7 @@ async fn access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(Obj
     Ok(())
 }
 
-async fn change_access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(ObjectClass, u32)]) -> Result<()> {
+async fn change_roles(writer: &mut Writer<'_, '_>, statement: &Access) -> Result<()> {
     match statement {
         Access::CreateRole { name, if_not_exists, options } => {
             role::create(writer, name, *if_not_exists, options).await
@@ -306,7 +310,6 @@ async fn change_access(writer: &mut Writer<'_, '_>, statement: &Access, objects:
             role::set(writer, role.as_ref(), database.as_deref(), change).await
         }
         Access::Membership(grant) => role::membership(writer, grant).await,
-        Access::Rights(grant, on) => grant::rights(writer, grant, on, objects).await,
         Access::Defaults { roles, schemas, grant, kind } => grant::defaults(writer, roles, schemas, grant, kind).await,
         Access::ReassignOwned { from, to } => owner::reassign(writer, from, to).await,
         Access::DropOwned { roles, cascade } => owner::drop_owned(writer, roles, *cascade).await,

@@ -413,7 +413,7 @@ async fn special(run: &mut Run, txn: &mut Transaction, client: &Client, most: us
 async fn define(run: &mut Run, txn: &mut Transaction, client: &Client, ddl: &Ddl, done: &mut Done) -> Result<()> {
     let mut change = run_ddl(&mut DdlContext { context: run.context(txn, client), in_block: true }, ddl).await?;
     let env = run.env_mut();
-    env.effects.get_mut().nested.changes_rights |= matches!(ddl, Ddl::Access { .. } | Ddl::SetOwner { .. });
+    env.effects.get_mut().nested.changes_rights |= matches!(ddl, Ddl::Access(_) | Ddl::SetOwner { .. });
     crate::ddl::adopt(env, &mut change);
     done.count = change.rows.unwrap_or(0);
     let cluster = env.facts.cluster.clone();

@@ -9,8 +9,8 @@ use super::{Binder, Bound};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::names::parse_qualified;
 use crate::catalog::{Actor, ColumnId, Relation, SchemaId, Table, system};
-use crate::parser::{Access, GrantedOn, RoleSpec};
-use crate::plan::ddl::AlterAction;
+use crate::parser::{Access, Grant, GrantedOn, RoleSpec};
+use crate::plan::ddl::{AccessChange, AlterAction};
 use crate::plan::logical::{ColId, Rel};
 use crate::plan::partition::PartitionDdl;
 use crate::plan::{Ddl, Expr, Need, Needs, RoutineChange};
@@ -236,8 +236,7 @@ fn makes_calls(ddl: &Ddl) -> bool {
 
 /// Statements about roles and rights.
 impl Binder<'_> {
-    pub(super) fn access(&mut self, statement: &Access) -> Result<Ddl> {
-        let mut objects = Vec::new();
+    pub(super) fn access(&mut self, statement: &Access) -> Ddl {
         self.tag = match statement {
             Access::CreateRole { .. } => "CREATE ROLE",
             Access::AlterRole { .. } | Access::RenameRole { .. } => "ALTER ROLE",
@@ -246,15 +245,18 @@ impl Binder<'_> {
             Access::Settings { .. } => "ALTER ROLE",
             Access::Membership(grant) if grant.grant => "GRANT ROLE",
             Access::Membership(_) => "REVOKE ROLE",
-            Access::Rights(grant, on) => {
-                objects = self.granted_on(on)?;
-                if grant.grant { "GRANT" } else { "REVOKE" }
-            }
             Access::Defaults { .. } => "ALTER DEFAULT PRIVILEGES",
             Access::ReassignOwned { .. } => "REASSIGN OWNED",
             Access::DropOwned { .. } => "DROP OWNED",
         };
-        Ok(Ddl::Access { statement: statement.clone(), objects })
+        Ddl::Access(AccessChange::Roles(statement.clone()))
+    }
+
+    pub(super) fn grant_rights(&mut self, grant: &Grant, on: &GrantedOn) -> Result<Ddl> {
+        let objects = self.granted_on(on)?;
+        let as_tables = matches!(on, GrantedOn::Tables(_) | GrantedOn::AllIn("tables", _));
+        self.tag = if grant.grant { "GRANT" } else { "REVOKE" };
+        Ok(Ddl::Access(AccessChange::Rights { grant: grant.clone(), objects, as_tables }))
     }
 
     fn granted_on(&mut self, on: &GrantedOn) -> Result<Objects> {

@@ -11,7 +11,7 @@ use crate::catalog::{
     Column, ColumnId, Database, DatabaseId, Deferral, ForeignKey, ForeignKeyRule, Identity, Index, IndexId, Object,
     Persistence, Relation, SchemaId, SequenceId, SequenceOptions, Stored, Table, TableId, View,
 };
-use crate::parser::{Access, RoleSpec};
+use crate::parser::{Access, Grant, RoleSpec};
 use quorate_types::Type;
 use std::sync::Arc;
 
@@ -158,12 +158,7 @@ pub enum Ddl {
         unpins: bool,
     },
     /// Roles and rights.
-    Access {
-        /// The statement. The executor looks its roles up.
-        statement: Access,
-        /// The objects that it names, in order.
-        objects: Vec<(ObjectClass, u32)>,
-    },
+    Access(AccessChange),
     /// OWNER TO.
     SetOwner {
         /// The kind of the object.
@@ -186,6 +181,22 @@ pub enum Ddl {
     },
     /// REINDEX CONCURRENTLY: the indexes to build anew, in the order of their tables.
     ReindexConcurrently(Vec<(Arc<Table>, NewIndex)>),
+}
+
+/// A change of roles or rights. The executor looks its roles up.
+#[derive(Clone, Debug)]
+pub enum AccessChange {
+    /// A statement about roles or their default rights.
+    Roles(Access),
+    /// GRANT or REVOKE on objects.
+    Rights {
+        /// The rights and their grantees.
+        grant: Grant,
+        /// The objects that the statement names, in order.
+        objects: Vec<(ObjectClass, u32)>,
+        /// Whether it names them as tables, which it may do for sequences too.
+        as_tables: bool,
+    },
 }
 
 /// A database to be made.

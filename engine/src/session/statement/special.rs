@@ -13,7 +13,7 @@ impl Session {
         let plan = planned.program.plan.clone();
         match &plan.body {
             PlanBody::Ddl(ddl) => {
-                if matches!(**ddl, Ddl::Access { .. } | Ddl::SetOwner { .. }) {
+                if matches!(**ddl, Ddl::Access(_) | Ddl::SetOwner { .. }) {
                     self.changes_rights();
                 }
                 let mut run = Run::new(planned.program.clone(), self.env(params.to_vec())?);

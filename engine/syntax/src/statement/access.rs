@@ -100,7 +100,7 @@ pub enum GrantedOn {
     Types(Vec<ast::DataType>),
 }
 
-/// A statement about roles or rights.
+/// A statement about roles or their default rights. Plans hold it, so it contains no tree of sqlparser.
 #[derive(Clone, Debug)]
 pub enum Access {
     /// CREATE ROLE, USER, GROUP.
@@ -140,8 +140,6 @@ pub enum Access {
     },
     /// GRANT and REVOKE of roles.
     Membership(Grant),
-    /// GRANT and REVOKE of rights.
-    Rights(Grant, GrantedOn),
     /// ALTER DEFAULT PRIVILEGES.
     Defaults {
         /// FOR ROLE; empty for the current role.
@@ -414,7 +412,7 @@ pub(crate) fn grant(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     of_role |= on.is_none();
     finish(cursor, &mut grant, if of_role { "admin" } else { "grant" })?;
     match on {
-        Some(on) => access(Access::Rights(grant, on)),
+        Some(on) => Ok(StatementKind::Definition(Box::new(Definition::Rights(grant, on)))),
         None => access(Access::Membership(grant)),
     }
 }

@@ -4,7 +4,7 @@
 //! The actions of ALTER TABLE that sqlparser knows are passed to it one by one.
 
 use super::StatementKind;
-use super::access::{self, Access};
+use super::access::{self, Access, Grant, GrantedOn};
 use super::sequence::{SequenceClauses, number, sequence_clause};
 use crate::lex::token_cursor::Cursor;
 use quorate_types::error::{Error, Result, SqlState};
@@ -81,8 +81,10 @@ pub enum Definition {
         if_exists: bool,
         force: bool,
     },
-    /// Roles and rights.
+    /// Roles and their default rights.
     Access(Access),
+    /// GRANT and REVOKE of rights on objects.
+    Rights(Grant, GrantedOn),
     /// Enums, domains and composite types.
     Type(crate::TypeStatement),
     Collation(crate::CollationStatement),

@@ -137,7 +137,8 @@ impl Binder<'_> {
                 if *concurrently { self.beside_writers(ddl, *of_table)? } else { ddl }
             }
             Definition::DropAbsent(statement) => self.drop_absent(statement)?,
-            Definition::Access(statement) => self.access(statement)?,
+            Definition::Access(statement) => self.access(statement),
+            Definition::Rights(grant, on) => self.grant_rights(grant, on)?,
             Definition::Comment { object, text } => self.comment(object, text.as_deref())?,
         };
         Ok(Bound::Ddl(Box::new(ddl), None))
