@@ -1,19 +1,15 @@
 //! The transport against strangers, liars and noise.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "test helpers")]
-
-mod support;
-
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use crate::support::{ECHO, Node, PATIENCE, any_port, authority, identity, pair};
 use bytes::Bytes;
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{Connection, ConnectionError, Endpoint};
 use quorate_net::frame::{FrameBatch, FrameHeader, HELLO, MAX_FRAME};
 use quorate_net::quic::NODE_PROTOCOL;
 use quorate_net::{Identity, NetError, PeerId, Transport, Versions, codec};
-use support::{ECHO, Node, PATIENCE, any_port, authority, identity, pair};
 
 /// A connection made by hand, with the certificate of `identity`.
 async fn connect(identity: &Identity, to: SocketAddr, name: &str) -> Result<Connection, ConnectionError> {

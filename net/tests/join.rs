@@ -1,17 +1,13 @@
 //! Joining with a token, over real sockets.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "test helpers")]
-
-mod support;
-
 use std::sync::Arc;
 
+use crate::support::{ECHO, Node, any_port, authority, identity};
 use async_trait::async_trait;
 use quorate_net::{
     ClusterAuthority, Identity, JoinError, JoinHandler, JoinReply, JoinRequest, JoinToken, NodeKey, Runtime, Transport,
     join, token,
 };
-use support::{ECHO, Node, any_port, authority, identity};
 
 /// Admits the holder of one token as node 2.
 struct Door {

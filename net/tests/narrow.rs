@@ -1,16 +1,12 @@
 //! The transport over a narrow link: a relay passes on a few packets per millisecond.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "test helpers")]
-
-mod support;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use crate::support::{ECHO, HEAVY, Node, PATIENCE, URGENT, any_port, authority, identity};
 use bytes::Bytes;
 use quorate_net::{Message, PeerId, Transport};
-use support::{ECHO, HEAVY, Node, PATIENCE, URGENT, any_port, authority, identity};
 use tokio::net::UdpSocket;
 
 /// Far more than the congestion window and the sockets hold.

@@ -1,15 +1,11 @@
 //! The transport over real sockets, between honest nodes.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "test helpers")]
-
-mod support;
-
 use std::time::Duration;
 
+use crate::support::{EARLY, ECHO, ECHO_LATER, Node, PATIENCE, SILENCE, authority, identity, pair};
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::{ChunkList, ChunkSource, ClusterAuthority, ClusterId, Message, NetError, PeerId, Runtime, Transport};
-use support::{EARLY, ECHO, ECHO_LATER, Node, PATIENCE, SILENCE, authority, identity, pair};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_nodes_call_each_other() {

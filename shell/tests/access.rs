@@ -3,15 +3,11 @@
 //! The test starts itself again in a network namespace of its own, whose loopback device has an address that is none of
 //! loopback's: a client from there is remote, as far as the server can tell.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-mod support;
-
+use crate::support::{Ran, pipe, quorate, run};
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use support::{Ran, pipe, quorate, run};
 
 /// The variable that tells the test that it runs inside the namespace.
 const INSIDE: &str = "QUORATE_TEST_NAMESPACE";
@@ -28,7 +24,7 @@ fn clients_from_elsewhere_need_tls_and_a_password() {
     let script = format!("ip link set lo up && ip address add {ELSEWHERE}/32 dev lo && exec \"$0\" \"$@\"");
     let mut command = Command::new("unshare");
     command.args(["--net", "sh", "-c", &script]).arg(std::env::current_exe().unwrap());
-    command.args(["--ignored", "--exact", "access_in_a_namespace", "--nocapture"]).env(INSIDE, "1");
+    command.args(["--ignored", "--exact", "access::access_in_a_namespace", "--nocapture"]).env(INSIDE, "1");
     let ran = command.output().unwrap();
     let text = [ran.stdout, ran.stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
     assert!(ran.status.success() && text.contains("1 passed"), "{text}");

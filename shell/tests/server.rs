@@ -1,37 +1,30 @@
 //! `quorate start`, `cluster` and `demo` as processes.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-mod backup;
-mod migrate;
-mod operating;
-mod support;
-
+use crate::support::{pipe, quorate, run};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
-use support::{pipe, quorate, run};
 
 /// A node that runs until it is dropped.
-struct Server {
-    child: Child,
+pub struct Server {
+    pub child: Child,
     out: BufReader<ChildStdout>,
     /// The lines that the server printed at its start.
-    said: Vec<String>,
+    pub said: Vec<String>,
 }
 
 impl Server {
-    fn start(directory: &Path, join: Option<&str>) -> Server {
+    pub fn start(directory: &Path, join: Option<&str>) -> Server {
         let join: Vec<&str> = join.into_iter().flat_map(|token| ["--join", token]).collect();
         Server::with(directory, &join)
     }
 
-    fn with(directory: &Path, options: &[&str]) -> Server {
+    pub fn with(directory: &Path, options: &[&str]) -> Server {
         Server::telling(Stdio::null(), directory, options)
     }
 
     /// Starts a server whose log goes to `messages`.
-    fn telling(messages: Stdio, directory: &Path, options: &[&str]) -> Server {
+    pub fn telling(messages: Stdio, directory: &Path, options: &[&str]) -> Server {
         let mut command = quorate();
         command.arg("start").arg(directory).args(["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0"]);
         let mut child = command.args(options).stdout(Stdio::piped()).stderr(messages).spawn().unwrap();
@@ -40,7 +33,7 @@ impl Server {
     }
 
     /// Reads up to the first line that contains `text`.
-    fn until(&mut self, text: &str) -> String {
+    pub fn until(&mut self, text: &str) -> String {
         loop {
             let mut line = String::new();
             assert_ne!(self.out.read_line(&mut line).unwrap(), 0, "ended after {:?}", self.said);
@@ -51,11 +44,11 @@ impl Server {
         }
     }
 
-    fn token(&mut self) -> String {
+    pub fn token(&mut self) -> String {
         self.until("--join").trim().rsplit(' ').next().unwrap().to_owned()
     }
 
-    fn terminate(mut self) -> i32 {
+    pub fn terminate(mut self) -> i32 {
         let pid = self.child.id().to_string();
         assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
         self.child.wait().unwrap().code().unwrap_or(-1)

@@ -1,18 +1,8 @@
 //! `quorate sql` as scripts see it: results on standard output, errors on standard error, exit codes.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-mod commands;
-mod files;
-mod import;
-mod manual;
-#[cfg(target_os = "linux")]
-mod prompt;
-mod support;
-
+use crate::support::{pipe, quorate, run};
 use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
-use support::{pipe, quorate, run};
 
 #[test]
 fn an_argument_is_run_and_its_rows_are_a_table() {

@@ -5,9 +5,8 @@
 //!   tests/golden.rs     the scripts of sql/, on Quorate and on PostgreSQL
 //!     golden            reads, runs and compares them; `postgres` starts the server, and `wire` is the client
 //!   tests/bank.rs       nodes in one process, real time: a bank under crashes and restarts
-//!   tests/models.rs     the commit protocol, every state of it
-//!     models            what a coordinator, a recoverer, a leader may do, over the product's registers
-//!   tests/simulated.rs  the whole cluster in one thread under virtual time, from seeds
+//!   models/             a crate of its own: the commit protocol, every state of it
+//!   tests/simulated/    the whole cluster in one thread under virtual time, from seeds
 //!     simulation        worlds, networks, disks, faults: how a run is made
 //!     workload          what clients do, and what must hold
 //!     checker           what judges a run; `simulation` itself watches every register of every replica
@@ -26,8 +25,6 @@ pub mod checker;
 pub mod cluster;
 pub mod differ;
 pub mod golden;
-#[cfg(feature = "mutations")]
-pub mod models;
 pub mod pitfalls;
 pub mod postgres;
 mod prerequisite;

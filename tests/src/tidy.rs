@@ -5,6 +5,7 @@ mod patterns;
 mod planted;
 mod prose;
 mod scripts;
+mod targets;
 
 pub use planted::unfound;
 
@@ -48,6 +49,7 @@ const CRATES: &[(&str, &[&str])] = &[
     ("benches", &["quorate", "net", "storage", "txn"]),
     ("shell", &["quorate", "bench", "cli", "net", "pgclient"]),
     ("tests", &["quorate", "net", "storage", "txn", "bench", "tests", "pgclient"]),
+    ("tests/models", &["storage", "txn"]),
 ];
 
 /// Modules of a crate that must not name certain other modules: (folder, module, forbidden, remedy).
@@ -102,6 +104,7 @@ pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
             check_modules(folder, &name, &text, &mut found);
         }
         check_invariants(root, folder, &mut found)?;
+        targets::check_targets(root, folder, &mut found)?;
     }
     prose::check_pages(root, &mut found)?;
     scripts::check_scripts(root, &mut found)?;
@@ -211,7 +214,7 @@ fn check_invariants(root: &Path, folder: &str, found: &mut Vec<Finding>) -> std:
     let file = PathBuf::from(folder).join("src/lib.rs");
     let text = fs::read_to_string(root.join(&file))?;
     let count = text.lines().filter(|line| line.starts_with("//! Invariant:")).count();
-    if count < 3 && folder != "tests" {
+    if count < 3 && !folder.starts_with("tests") {
         let message = format!("{count} `Invariant:` lines in the head; name at least three things that never happen");
         found.push(Finding { file, line: 1, message });
     }

@@ -1,7 +1,5 @@
 //! A bank on three nodes in one process, while nodes crash (losing what they had not synced) and come back.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 use quorate_bench::bank::{self, Transfer};
 use quorate_bench::target::{Connection, TargetError};
 use quorate_tests::cluster::Cluster;

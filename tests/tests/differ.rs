@@ -4,8 +4,6 @@
 //!
 //! More seeds: `target/release/differ --help`.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 use async_trait::async_trait;
 use quorate::Database;
 use quorate_tests::differ::answer::Answer;

@@ -1,7 +1,5 @@
 //! The rules of the house hold, and a file that breaks one is found.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 use quorate_tests::simulation::{Finder, Mutation, mutations};
 use quorate_tests::tidy::{crate_folders, findings, unfound};
 use std::path::{Path, PathBuf};
@@ -89,6 +87,24 @@ fn a_script_that_ci_does_not_run_is_refused() {
     let found = findings(root.path()).unwrap();
     let names: Vec<_> = found.iter().map(|it| it.file.file_stem().unwrap().to_str().unwrap()).collect();
     assert_eq!(names, ["other", "linted", "lost", "mentioned", "with-lost"]);
+}
+
+#[test]
+fn a_test_that_cargo_would_not_run_is_refused() {
+    let root = tidy_workspace();
+    std::fs::create_dir(root.path().join("net/tests")).unwrap();
+    let write = |file: &str, text: &str| std::fs::write(root.path().join("net").join(file), text).unwrap();
+    write("Cargo.toml", "autotests = false\n[lib]\ndoctest = false\ntest = false\n\n[[test]]\nname = \"apart\"\n");
+    write("tests/main.rs", "mod declared;\n");
+    for file in ["tests/apart.rs", "tests/declared.rs", "tests/forgotten.rs"] {
+        write(file, "");
+    }
+    write("src/diagram.rs", "//! ```text\n//! a -> b\n//! ```\n");
+    write("src/example.rs", "//! ```\n//! assert!(false);\n//! ```\n");
+    write("src/unit.rs", "//! Head.\n#[cfg(test)]\nmod tests {}\n");
+    let found = findings(root.path()).unwrap();
+    let names: Vec<_> = found.iter().map(|it| it.file.file_stem().unwrap().to_str().unwrap()).collect();
+    assert_eq!(names, ["example", "unit", "forgotten"]);
 }
 
 #[test]

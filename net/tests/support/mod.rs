@@ -1,7 +1,5 @@
 //! Nodes for the tests of the real transport: loopback sockets, real certificates, a handler that echoes.
 
-#![allow(dead_code, reason = "each test binary uses a part")]
-
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;

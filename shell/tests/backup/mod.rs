@@ -2,7 +2,7 @@
 
 mod s3;
 
-use crate::Server;
+use crate::server::Server;
 use crate::support::{Ran, quorate, run};
 use std::path::Path;
 

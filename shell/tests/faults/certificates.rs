@@ -1,9 +1,9 @@
 //! Decades pass (faketime): certificates end while the cluster is off, and are renewed beside kills and an older release.
 
-use crate::clock::fakes;
-use crate::guards::{quorate, said, status, token, until};
-use crate::runs;
-use crate::servers::{Cluster, LOOPBACK, Server, three};
+use super::clock::fakes;
+use super::guards::{quorate, said, status, token, until};
+use super::runs;
+use super::servers::{Cluster, LOOPBACK, Server, three};
 
 fn years_ahead(years: u32) -> Vec<String> {
     ["faketime", "-m", "--exclude-monotonic", "-f", &format!("+{years}y")].map(str::to_owned).to_vec()
@@ -93,7 +93,7 @@ async fn a_cluster_that_was_off_for_thirty_years_renews_its_certificates() {
 /// The older release is 0.2.0, which checks dates and renews nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn renewal_arrives_node_by_node_in_a_cluster_of_an_older_release() {
-    let Some(old) = crate::program_of("a69c219").filter(|_| fakes()) else { return };
+    let Some(old) = super::program_of("a69c219").filter(|_| fakes()) else { return };
     let root = tempfile::tempdir().unwrap();
     let mut servers = three(root.path(), [LOOPBACK; 3]);
     let new = servers[0].binary.clone();

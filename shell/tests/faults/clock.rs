@@ -7,9 +7,9 @@
 //! No clock is set right again: at the end all three are wrong. A monotonic clock never jumps, for no kernel lets it.
 //!
 
-use crate::runs;
-use crate::servers::{Cluster, LOOPBACK, Server, postgres, three};
-use crate::workloads::play;
+use super::runs;
+use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
+use super::workloads::play;
 use quorate_bench::target::Target;
 use std::path::{Path, PathBuf};
 use std::process::Command;

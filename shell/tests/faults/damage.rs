@@ -1,6 +1,6 @@
 //! A table file of one server of three is damaged: it is found, nothing wrong is read, and its replicas are replaced.
 
-use crate::servers::{Cluster, LOOPBACK, Server, postgres, three};
+use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
 use quorate_bench::target::Target;
 use std::path::PathBuf;
 use std::process::Command;

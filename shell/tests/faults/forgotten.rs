@@ -1,6 +1,6 @@
 //! Servers whose directories lose what they have acknowledged: put back from a copy, or without `state/`.
 
-use crate::servers::{Cluster, LOOPBACK, Server, postgres};
+use super::servers::{Cluster, LOOPBACK, Server, postgres};
 use quorate_bench::target::{Row, Target};
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,6 +1,6 @@
 //! An operator's slips: a member that starts without its volume, and a node that joins without `--require-password`.
 
-use crate::servers::{Cluster, LOOPBACK, Server, postgres};
+use super::servers::{Cluster, LOOPBACK, Server, postgres};
 use quorate_bench::target::Target;
 use std::path::PathBuf;
 use std::process::{Command, Output};

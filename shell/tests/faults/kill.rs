@@ -5,7 +5,7 @@
 //!
 //! How long the clients of the bank had to wait after each kill is printed; `QUORATE_KILLS=30` makes that a measurement.
 
-use crate::servers::{Cluster, LOOPBACK, Server, postgres, three};
+use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
 use quorate_bench::bank::{self, Transfer};
 use quorate_bench::target::{Connection, Postgres, Target, TargetError};
 use std::collections::BTreeSet;

@@ -8,10 +8,10 @@
 //! ```
 //! A full disk and a loss of power hurt the server that leads at first.
 
-use crate::disk::{Mount, fill, lose_power, make_xfs, strace};
-use crate::runs;
-use crate::servers::{Cluster, LOOPBACK, Server, three};
-use crate::workloads::play;
+use super::disk::{Mount, fill, lose_power, make_xfs, strace};
+use super::runs;
+use super::servers::{Cluster, LOOPBACK, Server, three};
+use super::workloads::play;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;

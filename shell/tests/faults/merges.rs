@@ -1,7 +1,7 @@
 //! The ranges of a dropped table are merged away on three real processes. The time is printed; `tests/merges.sh` measures it for a
 //! table that has to be freed first.
 
-use crate::servers::{Cluster, LOOPBACK};
+use super::servers::{Cluster, LOOPBACK};
 use quorate_bench::target::{Connection, Target};
 use std::time::{Duration, Instant};
 

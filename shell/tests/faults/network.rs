@@ -3,9 +3,9 @@
 //! The test starts itself again in a network namespace of its own: the rules that it makes affect no other process, and
 //! vanish with it.
 
-use crate::runs;
-use crate::servers::Cluster;
-use crate::workloads::play;
+use super::runs;
+use super::servers::Cluster;
+use super::workloads::play;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use std::process::Command;
@@ -24,7 +24,7 @@ fn workloads_hold_while_the_network_is_cut() {
     command
         .args(["--net", "sh", "-c", "ip link set lo up && exec \"$0\" \"$@\""])
         .arg(std::env::current_exe().unwrap());
-    command.args(["--ignored", "--exact", "network::cuts_in_a_namespace", "--nocapture"]).env(INSIDE, "1");
+    command.args(["--ignored", "--exact", "faults::network::cuts_in_a_namespace", "--nocapture"]).env(INSIDE, "1");
     let ran = command.output().unwrap();
     let text = [ran.stdout, ran.stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
     assert!(ran.status.success() && text.contains("1 passed"), "{text}");

@@ -7,8 +7,8 @@
 //! Nodes know nothing of each other but what they advertise, so every datagram between two of them passes a front, in
 //! both directions. A front changes nothing in a datagram. It needs neither root nor another program.
 
-use crate::servers::{Cluster, LOOPBACK, three};
-use crate::workloads::play;
+use super::servers::{Cluster, LOOPBACK, three};
+use super::workloads::play;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::btree_map::{BTreeMap, Entry};

@@ -1,6 +1,6 @@
 //! A server that is killed in the middle of a spill leaves no file, and starts again with its rows.
 
-use crate::servers::{LOOPBACK, Server, postgres};
+use super::servers::{LOOPBACK, Server, postgres};
 use quorate_bench::target::Target;
 use std::path::Path;
 use std::time::Duration;
@@ -20,7 +20,7 @@ fn spilled_bytes(pid: u32, scratch: &Path) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_that_is_killed_while_it_spills_leaves_no_file() {
-    if !crate::runs("test", &["-d", "/proc/self/fd"]) {
+    if !super::runs("test", &["-d", "/proc/self/fd"]) {
         return;
     }
     let root = tempfile::tempdir().unwrap();

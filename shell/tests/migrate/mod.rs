@@ -1,6 +1,6 @@
 //! `quorate migrate` from a real PostgreSQL that wants TLS and SCRAM. `tests/clients/migrate` has the long cases.
 
-use crate::Server;
+use crate::server::Server;
 use crate::support::{Ran, quorate, run};
 use quorate_tests::postgres::{Directory, Postgres, programs_or_skip};
 use std::io::{BufRead, BufReader, Write};

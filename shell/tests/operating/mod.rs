@@ -1,6 +1,6 @@
 //! Nodes under operators and their machines: limits, signals, lost directories, lost majorities, connection strings.
 
-use crate::Server;
+use crate::server::Server;
 use crate::support::{Ran, quorate, run};
 use std::io::{BufReader, Read, Write};
 use std::net::TcpStream;

@@ -63,7 +63,7 @@ fn flaw(bug: &Mutation, naming: &[&Source], files: &[Source]) -> Option<String> 
             let signature = format!("fn {test}()");
             let exists = naming.iter().copied().chain(files).any(|(_, text)| text.contains(&signature));
             // A model plants the bug for the test that runs it.
-            let plants = naming.iter().any(|(file, text)| text.contains(test) || file.starts_with("tests/src/models"));
+            let plants = naming.iter().any(|(file, text)| text.contains(test) || file.starts_with("tests/models"));
             (!exists || !plants).then(|| format!("is planted by no test named {test}"))
         }
     }

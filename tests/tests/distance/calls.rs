@@ -1,6 +1,6 @@
 //! A lone call that postpones its locks does nothing that the locks would have prevented.
 
-use crate::{Regions, Session, pinned};
+use super::{Regions, Session, pinned};
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 

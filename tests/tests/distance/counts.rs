@@ -1,6 +1,6 @@
 //! No statement takes more round trips than the manual says.
 
-use crate::{THREE_REGIONS, pinned, play, trips};
+use super::{THREE_REGIONS, pinned, play, trips};
 use quorate_bench::distance::{self, CASES, Layout};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};

@@ -1,6 +1,6 @@
 //! Reads from the gateway's own replica.
 
-use crate::{Regions, Session, pinned};
+use super::{Regions, Session, pinned};
 use std::time::Duration;
 use tokio::time::sleep;
 

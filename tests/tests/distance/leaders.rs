@@ -1,6 +1,6 @@
 //! Leaders go where their clients are, or where the operator wants them, and do not wander.
 
-use crate::{Regions, Session, THREE_REGIONS, play};
+use super::{Regions, Session, THREE_REGIONS, play};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 

@@ -1,6 +1,6 @@
 //! Large writes over narrow and lossy links disturb nothing else.
 
-use crate::{FAR, THREE_REGIONS, pinned};
+use super::{FAR, THREE_REGIONS, pinned};
 use quorate_storage::RangeId;
 use quorate_tests::simulation::Path;
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! A statement that runs before it has an S shows nothing that a fresh S would not.
 
-use crate::{Regions, Session, pinned};
+use super::{Regions, Session, pinned};
 use quorate_storage::ORACLE_RANGE;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};

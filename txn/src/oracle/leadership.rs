@@ -12,7 +12,7 @@
 //! contains everything that any gateway had been told before the question. While members change, it takes a majority of the
 //! old voters and one of the new.
 //!
-//! An asker may also read its term first, provided that it does so after its statement began (`models/witness.rs` in the tests).
+//! An asker may also read its term first, provided that it does so after its statement began (`tests/models/src/witness.rs`).
 //!
 //! Source: the same question as that of Raft's read index (Ongaro, Consensus: Bridging Theory and Practice, 6.4), which
 //! asks it by heartbeats. Reading published terms spares the threads that keep the log, on both sides.

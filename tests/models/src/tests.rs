@@ -1,11 +1,9 @@
 //! The models of the commit protocol hold in every state within their bounds, and each fails if one of its rules is
 //! left out.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-use quorate_tests::models::fast::{self, Fast};
-use quorate_tests::models::leases::{self, Change, Leases};
-use quorate_tests::models::three_phase::{self, ThreePhase};
+use crate::fast::{self, Fast};
+use crate::leases::{self, Change, Leases};
+use crate::three_phase::{self, ThreePhase};
 use stateright::{Checker, Expectation, HasDiscoveries, Model};
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -204,7 +202,7 @@ mod id_leases {
 
 #[test]
 fn rows_in_place_need_each_of_their_rules() {
-    use quorate_tests::models::in_place::{InPlace, Mutant};
+    use crate::in_place::{InPlace, Mutant};
     holds("rows in place", InPlace(None));
     let (read, whole) = ("a read finds what is committed at its ID", "all rows or none");
     for (mutant, property, steps) in [
@@ -220,7 +218,7 @@ fn rows_in_place_need_each_of_their_rules() {
 
 #[test]
 fn early_commits_need_each_of_their_rules() {
-    use quorate_tests::models::early::{Early, Mutant};
+    use crate::early::{Early, Mutant};
     holds("early commits", Early(None));
     let read = "a read finds what is committed at its ID";
     for (mutant, property, steps) in [
@@ -235,7 +233,7 @@ fn early_commits_need_each_of_their_rules() {
 
 #[test]
 fn atomic_commits_need_each_of_their_rules() {
-    use quorate_tests::models::atomic::{Atomic, Mutant};
+    use crate::atomic::{Atomic, Mutant};
     holds("atomic commits", Atomic(None));
     let (read, told) = ("a read sees all or nothing", "the marker tells what the other range holds");
     for (mutant, property, steps) in [
@@ -251,7 +249,7 @@ fn atomic_commits_need_each_of_their_rules() {
 
 #[test]
 fn changes_and_holds_need_each_of_their_rules() {
-    use quorate_tests::models::changes::{Changes, Mutant};
+    use crate::changes::{Changes, Mutant};
     holds("changes and holds", Changes(None));
     let (whole, held) = ("a read has every change of its interval", "a hold keeps its history");
     for (mutant, property, steps) in [
@@ -269,7 +267,7 @@ fn changes_and_holds_need_each_of_their_rules() {
 
 #[test]
 fn marks_need_each_of_their_rules() {
-    use quorate_tests::models::marks::{Marks, Mutant};
+    use crate::marks::{Marks, Mutant};
     holds("marks", Marks(None));
     for (mutant, property, steps) in [
         (Mutant::CounterOnly, "the peer follows one history", 7),
@@ -283,7 +281,7 @@ fn marks_need_each_of_their_rules() {
 
 #[test]
 fn merges_need_each_of_their_rules() {
-    use quorate_tests::models::merges::{Merges, Mutant};
+    use crate::merges::{Merges, Mutant};
     holds("merges", Merges(None));
     let (served, applies) = ("one range serves the last write", "a member can apply its log");
     for (mutant, property, steps) in [
@@ -301,7 +299,7 @@ fn merges_need_each_of_their_rules() {
 
 #[test]
 fn an_s_with_the_first_request_needs_each_of_its_rules() {
-    use quorate_tests::models::witness::{Mutant, Witness};
+    use crate::witness::{Mutant, Witness};
     holds("witness", Witness(None));
     for mutant in [Mutant::AnyTwoReplicas, Mutant::TermReused, Mutant::AnyTerm] {
         violates(&format!("{mutant:?}"), "S includes what was acknowledged", 6, Witness(Some(mutant)));
@@ -310,7 +308,7 @@ fn an_s_with_the_first_request_needs_each_of_its_rules() {
 
 #[test]
 fn an_id_drawn_at_the_leader_needs_each_of_its_rules() {
-    use quorate_tests::models::drawn::{Drawn, Mutant};
+    use crate::drawn::{Drawn, Mutant};
     holds("drawn", Drawn(None));
     for (mutant, property, steps) in [
         (Mutant::BelowReadId, "a commit is above its S", 1),
@@ -323,7 +321,7 @@ fn an_id_drawn_at_the_leader_needs_each_of_its_rules() {
 
 #[test]
 fn follower_reads_need_each_of_their_rules() {
-    use quorate_tests::models::followers::{Followers, Mutant};
+    use crate::followers::{Followers, Mutant};
     holds("followers", Followers(None));
     for (mutant, steps) in [
         (Mutant::Unpromised, 7),

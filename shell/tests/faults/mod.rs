@@ -22,7 +22,6 @@
 //! Every test prints a line per workload: what was committed, what was done to it, what came of it. They are shown by
 //! `cargo test --workspace --test faults -- --nocapture`.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 #![allow(clippy::disallowed_methods, reason = "real processes live by the real clock")]
 
 mod certificates;

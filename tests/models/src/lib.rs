@@ -27,6 +27,10 @@
 //! (`NoneIsForgotten`), an undecided register is answered by a confirmed leader only (`InquiredUnconfirmed`), Forgotten
 //! is answered only once the floor has been raised (`ForgottenTooSoon`), and a refusal looks at the floor last
 //! (`RefusedBelowFloor`).
+//!
+//! The models are a crate of their own so that they can be optimized while the other tests are not.
+
+#![cfg(test)]
 
 pub mod atomic;
 pub mod changes;
@@ -39,5 +43,6 @@ pub mod leases;
 pub mod marks;
 pub mod merges;
 pub mod registers;
+mod tests;
 pub mod three_phase;
 pub mod witness;

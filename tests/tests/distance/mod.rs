@@ -9,8 +9,6 @@
 //! | `followers.rs` | reads from the gateway's own replicas, fresh and stale |
 //! | `calls.rs` | routines that run on those replicas, and lock late |
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 mod calls;
 mod counts;
 mod followers;

@@ -2,11 +2,10 @@
 //!
 //! More seeds: `cargo build --release --workspace`, then `target/release/simulate --help`.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 mod drain;
 mod planted;
 mod undecided;
+mod upgrade;
 
 use quorate::{Database, Error, Result, Transaction};
 use quorate_storage::version::{NEWEST, OLDEST};
@@ -14,9 +13,6 @@ use quorate_tests::simulation::fault::Kind;
 use quorate_tests::simulation::{Plan, Report, World, run, scale};
 use quorate_tests::workload;
 use std::time::Duration;
-
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The number of workloads that the fixed seeds play in turn. Later ones have their own tests, so that each seed keeps its run.
 const IN_TURN: usize = 27;

@@ -10,8 +10,6 @@
 //! | `vectors.rs` | the worker and the searches of a vector index |
 //! | `vector_writers.rs` | the notes of its writers |
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 mod locks;
 mod nodes;
 mod rows;

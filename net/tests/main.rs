@@ -1,0 +1,9 @@
+//! The transport and joins, over real sockets.
+
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
+
+mod hostile;
+mod join;
+mod narrow;
+mod quic;
+mod support;

@@ -1,0 +1,18 @@
+//! The command `quorate` as real processes: the shell, servers, their tools, and faults of the operating system.
+
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
+
+mod access;
+mod backup;
+mod commands;
+mod faults;
+mod files;
+mod import;
+mod manual;
+mod migrate;
+mod operating;
+#[cfg(target_os = "linux")]
+mod prompt;
+mod server;
+mod sql;
+mod support;
