@@ -210,6 +210,3 @@ impl Linear {
         captures.is_match().then(|| groups(&captures))
     }
 }
-
-#[cfg(test)]
-mod tests;

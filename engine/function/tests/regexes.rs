@@ -1,6 +1,6 @@
 //! Patterns as PostgreSQL matches them.
 
-use super::*;
+use quorate_function::regexes::{Flags, Regexes};
 
 /// The groups of the first match (the whole if there are none), as PostgreSQL 15 gives them.
 fn found(pattern: &str, letters: &str, text: &str) -> String {
