@@ -128,7 +128,7 @@ impl Builder {
         options.cluster.retention = self.retention;
         let budget = self.max_memory.map_or_else(|| MemoryBudget::of_options(&options), MemoryBudget::of);
         let budget = budget.with(self.cache_bytes, self.query_memory, self.txn_memory);
-        let node = Node::start_held(options, budget, self.holds_version).await?;
+        let node = Node::start_real(options, budget, self.holds_version).await?;
         if let Some(bytes) = self.query_disk {
             node.limit_query_disk(bytes);
         }

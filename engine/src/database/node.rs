@@ -170,6 +170,6 @@ impl NodeBuilder {
         }
         let budget = self.max_memory.map_or_else(|| MemoryBudget::of_options(&options), MemoryBudget::of);
         let budget = budget.with(self.cache_bytes, self.query_memory, self.txn_memory);
-        Node::start_held(options, budget, self.holds_version).await
+        Node::start_real(options, budget, self.holds_version).await
     }
 }

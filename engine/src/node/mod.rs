@@ -163,15 +163,19 @@ impl Node {
     /// # Errors
     /// As [`Node::start`], or the budget is below [`MemoryBudget::LEAST`].
     pub async fn start_within(options: NodeOptions, budget: MemoryBudget) -> Result<Node> {
-        Node::start_held(options, budget, false).await
+        Node::start_real(options, budget, false).await
     }
 
-    /// Like [`Node::start_within`]. With `holds`, the node keeps the cluster's version from rising, so that the previous release
+    /// Like [`Node::start_within`], but the node keeps the cluster's version from rising, so that the previous release
     /// can come back. Its directory remembers that until [`Node::finalize_upgrade`]. A new cluster has the newest version.
     ///
     /// # Errors
     /// As [`Node::start_within`].
-    pub async fn start_held(options: NodeOptions, budget: MemoryBudget, holds: bool) -> Result<Node> {
+    pub async fn start_held(options: NodeOptions, budget: MemoryBudget) -> Result<Node> {
+        Node::start_real(options, budget, true).await
+    }
+
+    pub(crate) async fn start_real(options: NodeOptions, budget: MemoryBudget, holds: bool) -> Result<Node> {
         start::start_release(options, budget, quorate_storage::version::NEWEST, holds, Runtime::real()).await
     }
 

@@ -356,10 +356,15 @@ async fn run_node(
     guard: Guard,
     signals: &mut Signals,
 ) -> Result<End, Failure> {
-    let node = tokio::select! {
-        started = Node::start_held(options, args.budget(), args.hold_version) => {
-            started.map_err(|error| Failure::of_start(&error))?
+    let starting = async {
+        if args.hold_version {
+            Node::start_held(options, args.budget()).await
+        } else {
+            Node::start_within(options, args.budget()).await
         }
+    };
+    let node = tokio::select! {
+        started = starting => started.map_err(|error| Failure::of_start(&error))?,
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
     };
     node.known_as(args.name(&node));
