@@ -10,20 +10,32 @@ use quorate_tests::differ::answer::Answer;
 use quorate_tests::differ::planning::{Planning, Statistics};
 use quorate_tests::differ::run::{Limits, Report};
 use quorate_tests::differ::scenario::coverage;
-use quorate_tests::differ::scenario::run::Run;
+use quorate_tests::differ::scenario::run::{Report as StoryReport, Run};
 use quorate_tests::differ::scenario::servers::{Addresses, Servers};
 use quorate_tests::differ::scene::Layout;
 use quorate_tests::differ::side::{Own, Side, WAYS};
 use quorate_tests::differ::stage::Stage;
 use quorate_tests::differ::tree::Text;
 use quorate_tests::postgres::{Directory, programs_or_skip};
+use std::ops::Range;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_way_gives_the_same_answer() {
+    compare_ways(7..10).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run runs it"]
+async fn every_way_gives_the_same_answer_with_further_seeds() {
+    compare_ways((0..7).chain(10..12)).await;
+}
+
+/// The seed also chooses the statistics and the rules of the optimizer. From seed 9 on, operators spill.
+async fn compare_ways(seeds: impl Iterator<Item = u64> + Clone) {
     let mut stage = Stage::open(None).await.unwrap();
     let mut report = Report::default();
-    for seed in 0..12 {
-        if seed == 9 {
+    for seed in seeds.clone() {
+        if seed >= 9 {
             stage.limit_memory("1kB").await.unwrap();
         }
         let statistics = [Statistics::None, Statistics::Random, Statistics::True][seed as usize % 3];
@@ -32,21 +44,31 @@ async fn every_way_gives_the_same_answer() {
     }
     let scripts: Vec<&str> = report.differences.values().map(|(_, script)| script.as_str()).collect();
     assert!(scripts.is_empty(), "{}", scripts.join("\n"));
-    assert!(report.checked >= 600);
+    assert!(report.checked >= 50 * seeds.count() as u64);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn postgresql_gives_the_same_answer() {
+    compare_with_postgresql(12..14).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run runs it"]
+async fn postgresql_gives_the_same_answer_with_further_seeds() {
+    compare_with_postgresql(14..22).await;
+}
+
+async fn compare_with_postgresql(seeds: Range<u64>) {
     let Some(programs) = programs_or_skip() else { return };
     let postgres = Directory::create(&programs, "C.UTF-8").unwrap().start(&[]).unwrap();
     let mut stage = Stage::open(Some(&postgres.address())).await.unwrap();
     let mut report = Report::default();
-    for seed in 12..22 {
+    for seed in seeds.clone() {
         report.run(&mut stage, seed, Limits { statements: 50, shrinks: 5 }).await.unwrap();
     }
     let scripts: Vec<&str> = report.differences.values().map(|(_, script)| script.as_str()).collect();
     assert!(scripts.is_empty(), "{}", scripts.join("\n"));
-    assert!(report.checked >= 500);
+    assert!(report.checked >= 50 * seeds.count() as u64);
 }
 
 /// A session with a planted error: it replaces one piece of SQL by another.
@@ -98,24 +120,34 @@ async fn a_wrong_rule_is_found_and_its_case_is_small() {
     }
 }
 
-/// Seeds of the stories. Each tenth is a tour of all changes.
-const STORIES: std::ops::Range<u64> = 0..11;
-
 #[tokio::test(flavor = "multi_thread")]
-async fn stories_go_as_in_postgresql() {
-    if programs_or_skip().is_none() {
-        return;
+async fn a_story_goes_as_in_postgresql() {
+    if programs_or_skip().is_some() {
+        play_stories(1..2).await;
     }
+}
+
+/// Each tenth story is a tour of all changes.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run runs it"]
+async fn stories_go_as_in_postgresql() {
+    if programs_or_skip().is_some() {
+        let report = play_stories(0..11).await;
+        assert_eq!(coverage::missing(&report.covered), [""; 0], "these kinds never succeeded\n{report}");
+    }
+}
+
+async fn play_stories(seeds: Range<u64>) -> StoryReport {
     let addresses = Addresses { postgres: std::env::var("DIFFER_POSTGRES").ok(), ..Addresses::default() };
     let servers = Servers::open(&addresses).await.unwrap();
     let (grammar, report) = Default::default();
     let mut run = Run { servers: &servers, grammar, replays: 0, verbose: false, vectors: false, report };
-    for seed in STORIES {
+    for seed in seeds {
         run.seed(seed).await.unwrap();
     }
     let report = run.report;
     servers.close().await;
     let scripts: String = report.differences.iter().map(|(_, _, script)| script.as_str()).collect();
     assert!(scripts.is_empty(), "{scripts}{report}`differ stories --seeds N` shrinks a story");
-    assert_eq!(coverage::missing(&report.covered), [""; 0], "these kinds never succeeded\n{report}");
+    report
 }

@@ -52,6 +52,7 @@ async fn start(root: &Path, disk: &Path) -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn workloads_hold_while_a_disk_is_full() {
     let root = tempfile::tempdir().unwrap();
     let Some(disk) = Mount::tmpfs(root.path().join("disk"), "192m") else { return };

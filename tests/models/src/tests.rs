@@ -62,6 +62,11 @@ mod three_phase_commit {
     #[test]
     fn holds_for_two_participants() {
         holds("two participants", ThreePhase::new(2, 2));
+    }
+
+    #[test]
+    #[ignore = "slow: .ci/run runs it"]
+    fn holds_for_three_terminators() {
         holds("two participants, three terminators", ThreePhase::new(2, 3));
     }
 
@@ -76,6 +81,7 @@ mod three_phase_commit {
     }
 
     #[test]
+    #[ignore = "slow: .ci/run runs it"]
     fn holds_for_four_participants() {
         holds("four participants", ThreePhase::new(4, 2).keeping());
     }
@@ -110,6 +116,11 @@ mod three_phase_commit {
     fn takes_the_forgotten_for_aborted_only_before_an_undecided_register() {
         let rules = [(Mutant::ForgottenIsAborted, 12), (Mutant::OrderIgnored, 12), (Mutant::ForgottenTold, 13)];
         finds(&ThreePhase::new(2, 2), &rules);
+    }
+
+    #[test]
+    #[ignore = "slow: .ci/run runs it"]
+    fn takes_no_absent_register_for_forgotten() {
         finds(&ThreePhase::new(3, 3).keeping(), &[(Mutant::NoneIsForgotten, 18)]);
     }
 }
@@ -180,6 +191,7 @@ mod id_leases {
     }
 
     #[test]
+    #[ignore = "slow: .ci/run runs it"]
     fn hold_over_a_split() {
         holds("split", Leases::new(Change::Split));
         finds(Change::Split, Mutant::FloorNotOverSplit, 12);
@@ -187,12 +199,14 @@ mod id_leases {
     }
 
     #[test]
+    #[ignore = "slow: .ci/run runs it"]
     fn hold_when_voters_go() {
         holds("fewer voters", Leases::new(Change::Shrink));
         finds(Change::Shrink, Mutant::FloorNotInLog, 11);
     }
 
     #[test]
+    #[ignore = "slow: .ci/run runs it"]
     fn hold_when_voters_come() {
         holds("more voters", Leases::new(Change::Grow));
         finds(Change::Grow, Mutant::BoundOverChange, 11);

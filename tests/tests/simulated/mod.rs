@@ -12,6 +12,7 @@ use quorate_storage::version::{NEWEST, OLDEST};
 use quorate_tests::simulation::fault::Kind;
 use quorate_tests::simulation::{Plan, Report, World, run, scale};
 use quorate_tests::workload;
+use std::ops::Range;
 use std::time::Duration;
 
 /// The number of workloads that the fixed seeds play in turn. Later ones have their own tests, so that each seed keeps its run.
@@ -29,47 +30,51 @@ fn check(plan: &Plan) -> Report {
     report
 }
 
-fn check_all(seeds: std::ops::Range<u64>) {
+fn check_all(seeds: Range<u64>) {
     for seed in seeds {
         check(&plan(seed, &Kind::ALL));
     }
 }
 
-#[test]
-fn a_seed_decides_everything_that_happens() {
-    for seed in 0..20 {
+fn check_replays(seeds: Range<u64>) {
+    for seed in seeds {
         let plan = plan(seed, &Kind::ALL);
         let (one, two) = (check(&plan), check(&plan));
         assert_eq!(one.hash, two.hash, "seed {seed}");
         assert_eq!(one.messages, two.messages, "seed {seed}");
     }
+}
+
+#[test]
+fn a_seed_decides_everything_that_happens() {
+    check_replays(0..2);
     let told = check(&Plan { tells: true, ..plan(0, &Kind::ALL) });
     assert_eq!(told.hash, check(&plan(0, &Kind::ALL)).hash, "a story changes nothing");
     assert!(told.story.iter().any(|line| line.contains("register")), "it tells what registers held");
     assert_ne!(check(&plan(0, &[])).hash, check(&plan(10, &[])).hash);
 }
 
-/// The test above checks the seeds below 20.
 #[test]
-fn nothing_is_violated_first_half() {
-    check_all(20..60);
+#[ignore = "slow: .ci/run runs it"]
+fn further_seeds_decide_everything_that_happens() {
+    check_replays(2..20);
 }
 
 #[test]
-fn nothing_is_violated_second_half() {
-    check_all(60..100);
+fn nothing_is_violated_in_any_workload() {
+    check_all(20..20 + IN_TURN as u64);
 }
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn nothing_is_violated_with_further_seeds_first_half() {
-    check_all(100..150);
+    check_all(20 + IN_TURN as u64..124);
 }
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn nothing_is_violated_with_further_seeds_second_half() {
-    check_all(150..200);
+    check_all(124..200);
 }
 
 #[test]
@@ -85,20 +90,40 @@ fn ranges_merge_while_they_are_used() {
     assert!(merges > 0);
 }
 
-/// Reads then come from followers, and S and commit IDs from the leaders of ranges.
-#[test]
-fn nothing_is_violated_between_distant_nodes() {
+/// Between distant nodes, reads come from followers, and S and commit IDs from the leaders of ranges.
+fn check_with_distance(seeds: Range<u64>) {
     let kinds = [&Kind::ALL[..], &[Kind::UnevenLinks]].concat();
     let has_distance = |seed: &u64| check(&plan(*seed, &kinds)).faults.contains_key(Kind::UnevenLinks.name());
-    assert!((0..20).filter(has_distance).count() >= 10);
+    assert!(2 * seeds.clone().filter(has_distance).count() >= seeds.count());
 }
 
-/// Nodes die for good, others take their places, and what they held is gone when they come back after all.
+#[test]
+fn nothing_is_violated_between_distant_nodes() {
+    check_with_distance(0..4);
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn nothing_is_violated_between_distant_nodes_with_further_seeds() {
+    check_with_distance(4..20);
+}
+
+/// Nodes die for good, others take their places, and what they held is gone when they come back after all. Returns how many
+/// kinds of these faults occurred.
+fn check_with_topology(seeds: Range<u64>) -> usize {
+    let injected: Vec<&str> = seeds.flat_map(|seed| check(&plan(seed, &Kind::LASTING)).faults.into_keys()).collect();
+    Kind::TOPOLOGY.iter().filter(|kind| injected.contains(&kind.name())).count()
+}
+
 #[test]
 fn nodes_and_replicas_come_and_go() {
-    let injected = (0..30).flat_map(|seed| check(&plan(seed, &Kind::LASTING)).faults.into_keys());
-    let injected: Vec<&str> = injected.collect();
-    assert!(Kind::TOPOLOGY.iter().all(|kind| injected.contains(&kind.name())), "{injected:?}");
+    assert!(check_with_topology(0..3) > 0);
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn nodes_and_replicas_come_and_go_with_further_seeds() {
+    assert_eq!(check_with_topology(3..30), Kind::TOPOLOGY.len());
 }
 
 #[test]

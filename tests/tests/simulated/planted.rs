@@ -3,7 +3,8 @@
 use super::beside_a_commit_that_never_is;
 use quorate::{Database, Transaction};
 use quorate_storage::mutation::plant;
-use quorate_tests::simulation::{Pin, Plan, World, mutations};
+use quorate_tests::simulation::{Finder, Pin, Plan, World, mutations};
+use std::ops::Range;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
@@ -11,8 +12,9 @@ use tokio::time::{sleep, timeout};
 const NEARBY: u64 = 40;
 
 /// A pinned seed found its bug when it was pinned; any change of the schedule may move it a little.
-fn check_seeds(half: usize) {
-    for mutation in mutations().skip(half).step_by(2) {
+fn check_seeds(tenths: Range<usize>) {
+    let pinned = mutations().filter(|mutation| matches!(mutation.finder, Finder::Seed { .. }));
+    for (_, mutation) in pinned.enumerate().filter(|(at, _)| tenths.contains(&(at % 10))) {
         match mutation.search(NEARBY).unwrap() {
             None | Some(Pin::Holds(_) | Pin::Moved(_)) => {}
             Some(Pin::Lost) => panic!("no run noticed that {} ({}): run simulate --pin", mutation.what, mutation.name),
@@ -22,13 +24,20 @@ fn check_seeds(half: usize) {
 }
 
 #[test]
-fn planted_bugs_are_found_first_half() {
-    check_seeds(0);
+fn planted_bugs_are_found() {
+    check_seeds(0..1);
 }
 
 #[test]
-fn planted_bugs_are_found_second_half() {
-    check_seeds(1);
+#[ignore = "slow: .ci/run runs it"]
+fn further_planted_bugs_are_found_first_half() {
+    check_seeds(1..5);
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn further_planted_bugs_are_found_second_half() {
+    check_seeds(5..10);
 }
 
 /// Plays a scene on three nodes through the first, which leads all ranges.
