@@ -29,13 +29,9 @@ pub struct Room(usize);
 impl Room {
     /// The stack that a statement without any nesting takes.
     const LEAST: usize = 256 << 10;
-    /// For each subquery, parenthesis or CASE inside another. A build without optimization has large frames, and the
-    /// profile `quick`, which aborts on a panic, has the largest: it leaves sqlparser unoptimized too.
-    const NESTED: usize = match (cfg!(panic = "abort"), cfg!(debug_assertions)) {
-        (true, _) => 384 << 10,
-        (false, true) => 128 << 10,
-        (false, false) => 48 << 10,
-    };
+    /// For each subquery, parenthesis or CASE inside another. Without optimization, sqlparser takes 190 KiB for each subquery in
+    /// FROM. Builds that abort on a panic, like `quick`, are often made to be small or built fast, and get as much.
+    const NESTED: usize = if cfg!(any(debug_assertions, panic = "abort")) { 384 << 10 } else { 48 << 10 };
     /// For each link of a chain (`a + b + c`, joins, UNION), whose tree is as deep as the chain is long.
     const LINKED: usize = if cfg!(debug_assertions) { 32 << 10 } else { 8 << 10 };
 
