@@ -87,10 +87,12 @@ abs | f
 2 | 3
 SELECT 1
 
-CREATE VIEW bare AS SELECT abs((SELECT a) ORDER BY 1), f((SELECT b) ORDER BY 1) FROM t;
-CREATE VIEW wrapped AS SELECT abs(((SELECT a) ORDER BY 1)), f(((SELECT b) ORDER BY 1)) FROM t;
+CREATE FUNCTION g(x int) RETURNS int RETURN x;
+CREATE VIEW bare AS SELECT abs((SELECT a) ORDER BY 1), g((SELECT b) ORDER BY 1) FROM t;
+CREATE VIEW wrapped AS SELECT abs(((SELECT a) ORDER BY 1)), g(((SELECT b) ORDER BY 1)) FROM t;
 SELECT pg_get_viewdef('bare') = pg_get_viewdef('wrapped') AS same
 ----
+CREATE FUNCTION
 CREATE VIEW
 CREATE VIEW
 same
