@@ -1,14 +1,14 @@
 //! `quorate start`, `cluster` and `demo` as processes.
 
-use crate::support::{pipe, quorate, run};
+use crate::support::{kill_command, pipe, quorate, run};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdout, Stdio};
 
 /// A node that runs until it is dropped.
 pub struct Server {
     pub child: Child,
-    out: BufReader<ChildStdout>,
+    pub out: BufReader<ChildStdout>,
     /// The lines that the server printed at its start.
     pub said: Vec<String>,
 }
@@ -50,7 +50,7 @@ impl Server {
 
     pub fn terminate(mut self) -> i32 {
         let pid = self.child.id().to_string();
-        assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
+        assert!(kill_command().args(["-TERM", &pid]).status().unwrap().success());
         self.child.wait().unwrap().code().unwrap_or(-1)
     }
 }

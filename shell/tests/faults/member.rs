@@ -12,6 +12,7 @@ use super::disk::{Mount, fill, lose_power, make_xfs, strace};
 use super::runs;
 use super::servers::{Cluster, LOOPBACK, Server, three};
 use super::workloads::play;
+use crate::support::kill_command;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -38,7 +39,7 @@ async fn slow_down(server: &Server) {
     let mut strace = Command::new(&words[0]).args(&words[1..]).args(["-p", &server.pid().to_string()]).spawn().unwrap();
     tokio::time::sleep(Duration::from_secs(3)).await;
     // On SIGINT, strace detaches and leaves the server running.
-    assert!(Command::new("kill").args(["-s", "INT", &strace.id().to_string()]).status().unwrap().success());
+    assert!(kill_command().args(["-s", "INT", &strace.id().to_string()]).status().unwrap().success());
     strace.wait().unwrap();
     let delayed = std::fs::read_to_string(output).unwrap().matches("(DELAYED)").count();
     assert!(delayed >= 5, "only {delayed} syncs were slow");

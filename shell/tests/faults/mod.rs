@@ -20,7 +20,7 @@
 //! A test that lacks root or a tool is skipped with a message, and fails in CI.
 //!
 //! Every test prints a line per workload: what was committed, what was done to it, what came of it. They are shown by
-//! `cargo test --workspace --test faults -- --nocapture`.
+//! `cargo test --workspace --test shell faults -- --nocapture`.
 
 #![allow(clippy::disallowed_methods, reason = "real processes live by the real clock")]
 

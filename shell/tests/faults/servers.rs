@@ -1,5 +1,6 @@
 //! Real `quorate start` processes on directories of their own: started, killed, paused, started under another program.
 
+use crate::support::kill_command;
 use quorate_bench::target::{Postgres, Protocol, Target};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::process::CommandExt;
@@ -94,7 +95,7 @@ impl Server {
         if let Some(process) = &self.process {
             let group = format!("-{}", process.id());
             // `kill` complains if the process is gone, which is no failure here.
-            Command::new("kill").args(["-s", name, "--", &group]).stderr(Stdio::null()).status().unwrap();
+            kill_command().args(["-s", name, "--", &group]).stderr(Stdio::null()).status().unwrap();
         }
     }
 

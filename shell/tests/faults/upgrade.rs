@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   tests/released/binaries.sh target/releases
-//!   QUORATE_RELEASES=$PWD/target/releases cargo test --workspace faults::upgrade -- --nocapture
+//!   QUORATE_RELEASES=$PWD/target/releases cargo test --workspace --test shell faults::upgrade -- --nocapture
 //! ```
 
 use super::released::{ask, assert_restored, released};

@@ -1,7 +1,7 @@
 //! Nodes under operators and their machines: limits, signals, lost directories, lost majorities, connection strings.
 
 use crate::server::Server;
-use crate::support::{Ran, quorate, run};
+use crate::support::{Ran, kill_command, quorate, run};
 use std::io::{BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
@@ -115,7 +115,7 @@ fn a_hangup_stops_no_node() {
     let directory = tempfile::tempdir().unwrap();
     let mut server = Server::start(directory.path(), None);
     server.token();
-    assert!(Command::new("kill").args(["-HUP", &server.child.id().to_string()]).status().unwrap().success());
+    assert!(kill_command().args(["-HUP", &server.child.id().to_string()]).status().unwrap().success());
     assert_eq!(run(["cluster", "status", text(directory.path())]).code, 0);
     assert_eq!(server.terminate(), 0);
 }

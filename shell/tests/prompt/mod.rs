@@ -53,6 +53,9 @@ impl Terminal {
 
 #[test]
 fn a_session_at_the_prompt() {
+    if Command::new("script").arg("--version").output().is_err() {
+        return quorate_tests::skip("`script` is not installed");
+    }
     let home = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::open(home.path());
     terminal.enter("create table t as select generate_series(1, 30) as n; table t;", "paged:30");

@@ -15,6 +15,13 @@ pub fn quorate() -> Command {
     command
 }
 
+/// The shell's built-in `kill`, since small systems lack the program.
+pub fn kill_command() -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", r#"kill "$@""#, "kill"]);
+    command
+}
+
 /// The exit code and output of one run.
 #[derive(Debug)]
 pub struct Ran {
