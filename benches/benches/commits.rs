@@ -17,7 +17,7 @@
 
 use quorate::Node;
 use quorate_bench::target::{Connection, Embedded, Target as _};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;

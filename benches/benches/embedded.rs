@@ -8,7 +8,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
 use quorate::Database;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use rusqlite::Connection;
 use std::path::Path;
 use tokio::time::Instant;

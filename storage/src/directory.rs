@@ -33,7 +33,6 @@ use crate::engine::{EngineSettings, LsmEngine, copy};
 use crate::kept::Kept;
 use crate::scratch::Scratch;
 use crate::{Engine, Error, NodeId};
-use quorate_outline::IndirectSort;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{ErrorKind, Read, Write};
 use std::path::{Component, Path, PathBuf};
@@ -380,7 +379,7 @@ mod tests {
     fn content(dir: &Path) -> Vec<(PathBuf, Vec<u8>)> {
         let paths = fs::read_dir(dir).unwrap().map(|file| file.unwrap().path());
         let mut files: Vec<_> = paths.map(|path| (path.clone(), fs::read(path).unwrap_or_default())).collect();
-        files.indirect_sort();
+        files.sort_unstable();
         files
     }
 

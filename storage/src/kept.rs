@@ -11,7 +11,7 @@
 //! The copies are not fsynced: they outlive neither the process nor its start.
 
 use crate::Error;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::fs;
 use std::path::{Path, PathBuf};
 

@@ -11,6 +11,7 @@ std::thread_local! {
 
 /// Whether this bug is planted in the current thread's simulation.
 #[cfg(any(test, feature = "mutations"))]
+#[inline]
 pub fn planted(name: &str) -> bool {
     PLANTED.get() == name
 }

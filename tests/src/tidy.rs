@@ -31,9 +31,9 @@ impl fmt::Display for Finding {
 }
 
 /// The crates, by folder, with the crates of this workspace that each may name, without the prefix `quorate_`.
-/// All may name `quorate_outline`.
+/// All may name `quorate_sort`.
 const CRATES: &[(&str, &[&str])] = &[
-    ("engine/outline", &[]),
+    ("engine/sort", &[]),
     ("net", &[]),
     ("storage", &[]),
     ("txn/base", &["storage"]),
@@ -154,7 +154,7 @@ fn check_crates(file: &Path, text: &str, allowed: &[&str], found: &mut Vec<Findi
     for (line, code) in code(text) {
         for name in words(code).filter(|word| *word == "quorate" || word.starts_with("quorate_")) {
             let path = code.contains(&format!("{name}::")) || code.trim_start().starts_with(&format!("use {name}"));
-            if path && name != "quorate_outline" && !allowed.contains(&name.trim_start_matches("quorate_")) {
+            if path && name != "quorate_sort" && !allowed.contains(&name.trim_start_matches("quorate_")) {
                 let message = format!("names {name}: this arrow does not exist; move the code, or pass data");
                 found.push(Finding { file: file.to_path_buf(), line, message });
             }

@@ -6,7 +6,7 @@
 //! ```
 
 use libtest_mimic::{Arguments, Trial};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_tests::golden;
 use quorate_tests::postgres::{self, Directory};
 use std::path::Path;

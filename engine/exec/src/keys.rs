@@ -17,9 +17,9 @@
 use crate::cells::Space;
 use crate::eval::Env;
 use quorate_function::inverted::{Class, term};
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Clash, Grouping, Index, IndexColumn, Table};
 use quorate_planner::plan::{Bound, Expr, IndexSpan, Scan};
+use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
 use quorate_txn::Columns;

@@ -4,7 +4,7 @@ use crate::Volatility::{Immutable, Stable};
 use crate::to_char::{self, Digits};
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::arith::{self, ArithOp};
 use quorate_types::datetime::{
     self, Moment, extract, extract_f64, local_to_utc, split_timestamp, trunc_interval, trunc_timestamp,

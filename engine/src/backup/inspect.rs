@@ -7,7 +7,7 @@ use super::read::{MANIFESTS_AHEAD, missing_manifest, read_piece};
 use super::{Expiry, Verification, Window};
 use crate::error::{Error, Result, SqlState};
 use futures::StreamExt;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};

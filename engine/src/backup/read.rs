@@ -11,7 +11,7 @@ use futures::StreamExt;
 use quorate_exec::backup::image::{Image, counters_span, read_spans, saved_spans};
 use quorate_exec::backup::records::{Moment, Newest};
 use quorate_exec::{IndexKey, RowSource, wall_to_pg};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::{Client, Scan, Transaction, TxnId};

@@ -13,8 +13,8 @@ use quorate_exec::backup::image::{SavedKey, counters_span, read_spans, saved_spa
 use quorate_exec::backup::records::reading;
 use quorate_exec::cluster::ClusterInfo;
 use quorate_net::codec;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Descriptor, id_within};
+use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::history::{ChangeScan, Interval};

@@ -5,7 +5,7 @@ use super::local::Cluster;
 use async_trait::async_trait;
 use quorate::http::{Demo, DemoAction, DemoNode, DemoState, Workload};
 use quorate::{Database, Node};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

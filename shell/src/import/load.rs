@@ -13,7 +13,7 @@ use crate::client::{Connection, ErrorKind, Rows, SqlError};
 use crate::render::quoted;
 use crate::repl::literal;
 use indicatif::ProgressBar;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 
 /// Bytes of rows that are handed to `COPY` at once.
 const CHUNK: usize = 256 << 10;

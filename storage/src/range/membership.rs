@@ -17,7 +17,7 @@
 use super::{RangeDescriptor, ReplicaDescriptor, ReplicaRole};
 use crate::{NodeId, ReplicaId};
 use bincode::{Decode, Encode};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use raft::eraftpb::{ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState};
 
 /// One step of a [`MemberChange`].

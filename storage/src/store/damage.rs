@@ -32,7 +32,7 @@ use crate::range::Admin;
 use crate::range::local::{self, LocalState};
 use crate::{Command, Error, Feature, Keyspace, RangeId, ReplicaId, ReplicaRole, Span, codec};
 use parking_lot::Mutex;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use raft::eraftpb::EntryType;
 use std::collections::BTreeMap;
 

@@ -39,7 +39,7 @@ use super::sleep::Rest;
 use super::validate::MAX_NUMBER;
 use crate::mutation::planted;
 use crate::{DIRECTORY_RANGE, ORACLE_RANGE, RangeId, ReplicaId};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

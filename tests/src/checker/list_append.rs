@@ -13,7 +13,7 @@
 //! or intermediate (G1b) values, lists that contradict each other, and transactions that miss their own writes. A
 //! transaction of unknown outcome counts as committed as soon as a read saw any of its values.
 
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 

@@ -4,7 +4,7 @@
 //! An operation of unknown outcome may have taken effect at any time after its call, or never; it is given an answer at
 //! the very end, where no read can see its effect.
 
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
 use std::fmt;
 use todc_utils::linearizability::WGLChecker;

@@ -5,7 +5,7 @@ use super::scene::Scene;
 use super::stage::{Case, Difference, Stage};
 use super::tree::{Part, Tree};
 use quorate::Result;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::BTreeSet;
 
 /// Maximum statements to try.

@@ -6,7 +6,7 @@
 use super::trip::Side;
 use super::world::World;
 use super::{forgetting, geography, rot, topology};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::store::Event;
 use quorate_storage::{NodeId, Role};
 use rand::rngs::StdRng;

@@ -1,6 +1,6 @@
 //! The whole cluster under virtual time: a fixed set of seeds, every workload, every kind of fault. And scenes, step by step.
 //!
-//! More seeds: `cargo build --release --workspace`, then `target/release/simulate --help`.
+//! More seeds: `cargo build --release --workspace --bin simulate`, then `target/release/simulate --help`.
 
 mod drain;
 mod planted;

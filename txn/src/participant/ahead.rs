@@ -13,7 +13,7 @@ use super::service::Participant;
 use crate::oracle::CommitIds;
 use crate::{Attempt, TxnId};
 use futures::future::join_all;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::sync::Arc;
 
 /// Maximum number of IDs drawn at once.

@@ -7,7 +7,7 @@
 use super::registry::Participants;
 use super::service::Participant;
 use super::state::State;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

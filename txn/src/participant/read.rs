@@ -8,7 +8,6 @@ use crate::api::{Blob, Read, ReadResult, Reply, TxnMeta};
 use crate::lock::{self, Change, Vacancy};
 use crate::mvcc::{self, Limits, Looked, Scanned, Tombstones, Unresolved, Versions};
 use crate::{Attempt, ReadSpan, TxnId};
-use quorate_outline::IndirectSort;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Error, Span};
@@ -214,7 +213,8 @@ impl Participant {
         }
         let is_sorted = scans.is_sorted_by_key(|(span, ..)| &span.start);
         if !is_sorted {
-            scans.indirect_sort_by_key(|(span, ..)| &span.start);
+            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+            scans.sort_unstable_by_key(|(span, ..)| &span.start);
         }
         let are_disjoint = scans.is_sorted_by(|(one, ..), (next, ..)| one.start <= one.end && one.end <= next.start);
         let (true, Some((first, ..)), Some((last, ..))) = (are_disjoint, scans.first(), scans.last()) else {

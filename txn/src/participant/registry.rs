@@ -13,7 +13,7 @@ use crate::timing::HOUSEKEEPING_TICK;
 use crate::{Attempt, Compare, TxnId, Usage};
 use parking_lot::{Mutex, RwLock};
 use quorate_net::runtime::Runtime;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::{DIRECTORY_RANGE, Engine, Keyspace, NodeId, ORACLE_RANGE, RangeId, Role, Span, StoreHandle};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -181,6 +181,7 @@ impl Participants {
     }
 
     /// Takes a sample, and makes every range collect the garbage below the horizon.
+    #[crate::boxed]
     async fn collect(self: Arc<Self>, due: Due) {
         let _collecting = Collecting(&self.collecting);
         if due.sample

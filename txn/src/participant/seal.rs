@@ -53,6 +53,7 @@ pub enum Merged {
 
 impl Participant {
     /// Merges this range into its left neighbour. The work continues if the caller is cancelled.
+    #[crate::boxed]
     pub async fn merge(self: &Arc<Self>, rule: MergeRule) -> Merged {
         if std::mem::replace(&mut self.state.lock().leaving, true) {
             return Merged::Later;

@@ -6,7 +6,7 @@ use crate::lock::{Holder, Intents, Latches, LockTable, Proposed, ReadCache, Rece
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::Instant;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::mutation::planted;
 use quorate_storage::sorted::{Block, KeyBounds};
 use quorate_storage::{Keyspace, Span};

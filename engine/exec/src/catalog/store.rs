@@ -122,6 +122,7 @@ pub(crate) fn read_id(bytes: &[u8]) -> Result<u32> {
 }
 
 /// Writes the first catalog, unless there is one: database `postgres` with schema `public`, roles `root` and `postgres`.
+#[crate::boxed]
 pub async fn bootstrap(client: &Client) -> Result<()> {
     retry(client, |txn| {
         let client = client.clone();

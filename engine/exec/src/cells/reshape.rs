@@ -6,7 +6,7 @@ use super::batch::Batch;
 use super::directory::{assign, k_means, least};
 use super::format::{Home, Part, hash};
 use bytes::Bytes;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_txn::Scan;
 use quorate_types::error::Result;
 use quorate_types::interrupt;

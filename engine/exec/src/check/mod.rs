@@ -15,11 +15,11 @@ use crate::ddl;
 use crate::dml::{Exclusion, TableLayout, belongs, check_children};
 use crate::eval::Context;
 use index::Sum;
-use quorate_outline::IndirectSort;
 use quorate_planner::binder::{bind_indexes, bind_row_rules, splits_above};
 use quorate_planner::catalog::{CatalogView, Table};
 use quorate_planner::plan::partition::Split;
 use quorate_planner::plan::{BoundIndex, Expr, ForeignKeyLink, TableCheck};
+use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_txn::Scan;
 use quorate_types::error::{Error, Result, SqlState};
@@ -65,6 +65,7 @@ struct Checker {
 }
 
 /// Checks a table that stores rows. The result has at least one finding.
+#[crate::boxed]
 pub async fn check_table(context: &mut Context<'_>, table: &Table) -> Result<Vec<Finding>> {
     let catalog = context.env.facts.catalog.clone();
     let context = &mut *crate::eval::as_table_owner(context, &catalog, table)?;

@@ -7,7 +7,7 @@ use super::{Layout, number};
 use crate::Row;
 use crate::backup::records;
 use crate::eval::Facts;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::NodeId;
 use quorate_txn::Client;
 use quorate_txn::jobs::{JobStatus, Unit};

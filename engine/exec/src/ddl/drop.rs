@@ -5,8 +5,8 @@
 use super::writer::Writer;
 use super::{alter, constraint, object, role};
 use crate::eval::Notice;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{CatalogView, Dependency, NameKind, Object, Part, SequenceId, Shared, TableId, Tie};
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -6,11 +6,11 @@
 use super::role::{role_of, roles_of};
 use super::writer::Writer;
 use crate::eval::Notice;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::{Acl, AclChange, GrantRoles, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{ColumnId, DefaultAcl, Descriptor, Ownership, Relation, RoleId, SchemaId};
 use quorate_planner::parser::{Grant, RoleSpec};
 use quorate_planner::plan::needs::{denied_object, must_be_member, object_name};
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The rights that a statement names, for one class of objects.

@@ -5,13 +5,13 @@ use super::role::{role_of, roles_of};
 use super::writer::Writer;
 use crate::eval::Notice;
 use crate::subscription::{self, Subscription};
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::{Acl, ObjectClass, Rights};
 use quorate_planner::catalog::{
     Actor, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, TableId,
 };
 use quorate_planner::parser::RoleSpec;
 use quorate_planner::plan::needs::{denied_object, must_be_member};
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 

@@ -4,10 +4,10 @@ use super::definition;
 use super::role::role_of;
 use super::writer::Writer;
 use crate::eval::Notice;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::PUBLIC;
 use quorate_planner::catalog::{Policy, RoleId, Table, TableId};
 use quorate_planner::parser::RoleSpec;
+use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use std::sync::Arc;
 

@@ -167,6 +167,7 @@ impl Deferred {
     }
 
     /// Runs the open checks of some constraints, or of all.
+    #[crate::boxed]
     pub async fn verify(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
         let verified = Deferred::verify_in_rounds(txn, env, constraints).await;
         verified.inspect_err(|_| crate::eval::abandon(env))

@@ -17,7 +17,6 @@ use super::{Row, deferrable_key, exclusion, foreign_key};
 use crate::eval::{Context, Env};
 use crate::memory::LISTED;
 use quorate_net::runtime::boxed;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Deferral, Index, IndexId, Table, TableId};
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_txn::Transaction;
@@ -155,7 +154,8 @@ impl Events {
             return;
         }
         let mut batch = Vec::from_iter(self.queue.drain(first..));
-        batch.indirect_sort_by_key(|event| event.order);
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+        batch.sort_by_key(|event| event.order);
         for event in batch {
             if waits(&event) { self.later.push(event.work) } else { self.queue.push_back(event) }
         }

@@ -46,8 +46,14 @@ impl Inserter {
         program.calls.may_write()
     }
 
+    /// Inserts a batch for a caller in another crate, which would otherwise compile the whole write path again.
+    #[crate::boxed]
+    pub async fn insert_boxed(&mut self, context: &mut Context<'_>, insert: &Insert, rows: Vec<Row>) -> Result<()> {
+        self.insert(context, insert, rows).await
+    }
+
     /// Inserts a batch.
-    pub async fn insert(&mut self, context: &mut Context<'_>, insert: &Insert, rows: Vec<Row>) -> Result<()> {
+    pub(crate) async fn insert(&mut self, context: &mut Context<'_>, insert: &Insert, rows: Vec<Row>) -> Result<()> {
         let mut writer = TableWriter::new(self.layout.clone(), &insert.rules);
         let mut changes: Vec<Change> = rows.into_iter().map(Change::Insert).collect();
         let written = match &insert.on_conflict {

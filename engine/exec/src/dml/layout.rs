@@ -3,9 +3,9 @@
 use crate::dml::Row;
 use crate::eval::Env;
 use crate::keys::IndexLayout;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Index, Table};
 use quorate_planner::plan::{BoundIndex, WriteRules};
+use quorate_sort::IndirectSort;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row;

@@ -100,6 +100,7 @@ async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>
 }
 
 /// Begins a COPY FROM, unless it has begun. Its rows go through an [`Inserter`].
+#[crate::boxed]
 pub async fn begin_copy(context: &mut Context<'_>) -> Result<()> {
     context.env.snapshot.get_or_insert(context.txn.snapshot());
     match triggers_of(&context.program.plan.body) {
@@ -109,6 +110,7 @@ pub async fn begin_copy(context: &mut Context<'_>) -> Result<()> {
 }
 
 /// Ends a COPY FROM.
+#[crate::boxed]
 pub async fn finish_copy(context: &mut Context<'_>) -> Result<()> {
     if let Some(triggers) = triggers_of(&context.program.plan.body) {
         Box::pin(trigger::end(context, triggers, triggers.events)).await?;

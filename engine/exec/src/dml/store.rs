@@ -15,7 +15,6 @@ use crate::change::Change;
 use crate::eval::{Context, Env};
 use crate::keys::UniqueKey;
 use quorate_net::runtime::boxed;
-use quorate_outline::IndirectSort;
 use quorate_planner::plan::WriteRules;
 use quorate_planner::plan::partition::Leaf;
 use quorate_txn::{LockMode, LockWait, Reliance, Transaction, WriteBatch};
@@ -285,7 +284,8 @@ pub(super) async fn flush(txn: &mut Transaction, batch: &mut WriteBatch, kept: u
 
 /// The first claim, in the order of the rows, whose key is in the table or belongs to an earlier row.
 async fn first_taken(txn: &mut Transaction, mut claims: Vec<(Claim, UniqueKey)>) -> Result<Option<Claim>> {
-    claims.indirect_sort_by_key(|(claim, _)| claim.change);
+    #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+    claims.sort_by_key(|(claim, _)| claim.change);
     let (claims, keys): (Vec<Claim>, Vec<UniqueKey>) = claims.into_iter().unzip();
     let present = read_keys(txn, &keys).await?;
     let (mut seen, several) = (BTreeSet::new(), keys.len() > 1);

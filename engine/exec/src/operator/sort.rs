@@ -209,8 +209,8 @@ pub fn compare_keys(keys: &[SortKey], left: &[Value], right: &[Value]) -> Orderi
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_outline::IndirectSort;
     use quorate_planner::plan::Expr;
+    use quorate_sort::IndirectSort;
     use quorate_types::Type;
 
     #[tokio::test]

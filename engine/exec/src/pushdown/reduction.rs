@@ -10,7 +10,7 @@ use crate::column::{Columns, Kernel, KernelReader, KeyFilter, StoredColumn, Stor
 use crate::keys::KeyPart;
 use crate::settings::{BATCH_ROWS, MOST_BATCH_ROWS};
 use quorate_net::codec;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_txn::reduce::{Reduce, Reduction};
 use quorate_types::Value;
 use std::collections::BTreeSet;

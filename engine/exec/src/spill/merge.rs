@@ -2,7 +2,7 @@
 
 use super::{File, unreadable};
 use crate::memory::MemoryCharge;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::spill::Extent;
 use quorate_types::error::Result;
 use quorate_types::interrupt;

@@ -9,8 +9,8 @@
 use crate::Row;
 use crate::cluster::ClusterInfo;
 use ahash::RandomState;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::Table;
+use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_txn::{Scan, Transaction};
 use quorate_types::error::Result;

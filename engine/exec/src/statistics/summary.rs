@@ -1,9 +1,9 @@
 //! From a sample to the statistics of its table.
 
 use super::sample::{Sample, SampledRow};
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Column, Index, Table};
 use quorate_planner::statistics::{ColumnStatistics, TableStatistics};
+use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use quorate_types::row::encode_row;
 use quorate_types::{Value, interrupt};

@@ -2,8 +2,8 @@
 //! table costs the same whether there are ten others or ten thousand.
 
 use super::Env;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Object, Relation, SchemaId, Sequence, Table, VirtualTable, system};
+use quorate_sort::IndirectSort;
 use quorate_types::Value;
 use std::sync::Arc;
 

@@ -200,11 +200,16 @@ impl<'a> Rows<'a> {
     }
 
     /// Appends a row of these columns, unless the query asks for others.
-    pub fn push<const N: usize>(&mut self, values: [(&str, Value); N]) {
-        self.guesses.resize(self.guesses.len().max(N), 0);
+    pub fn push<const N: usize>(&mut self, mut values: [(&str, Value); N]) {
+        self.push_named(&mut values);
+    }
+
+    /// The body of [`Rows::push`], which is compiled once for rows of all widths.
+    fn push_named(&mut self, values: &mut [(&str, Value)]) {
+        self.guesses.resize(self.guesses.len().max(values.len()), 0);
         let columns = &self.asked.table.columns;
         let mut row = vec![Value::Null; self.asked.columns.len()];
-        for (at, (name, value)) in values.into_iter().enumerate() {
+        for (at, (name, value)) in values.iter_mut().map(std::mem::take).enumerate() {
             if columns[self.guesses[at]].0 != name {
                 let place = columns.iter().position(|(column, _)| *column == name);
                 assert!(place.is_some(), "{}.{name} is a column that the catalog defines", self.asked.table.name);

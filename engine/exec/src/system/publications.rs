@@ -3,9 +3,9 @@
 use super::{Rows, oid, rights, schema_name, text};
 use crate::function::publication::{column_numbers, kept_filter};
 use crate::function::shown_stored;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::publication::{Operation, Publication, Source};
+use quorate_sort::IndirectSort;
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 

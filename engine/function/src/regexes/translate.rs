@@ -6,7 +6,7 @@
 //! manual.
 
 use super::{Flags, invalid, too_complex};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 
 /// Deepest nesting of groups.

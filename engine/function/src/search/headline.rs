@@ -8,7 +8,7 @@ use super::dictionary::{Token, analyze};
 use super::matching::holds;
 use super::parser::Kind;
 use crate::Call;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::budget::{Budget, TextBuilder};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::search::{Configuration, Query};

@@ -2,7 +2,7 @@
 
 use super::matching::{holds, matching};
 use crate::Call;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::search::{Lexeme, MAX_PLACE, Node, Op, Operand, Position, Query, Term, lexemes};
 use quorate_types::{Value, interrupt};

@@ -14,7 +14,7 @@
 
 use super::codec::tagged;
 use super::{Partition, PartitionBound, Reference, Table, TableId};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

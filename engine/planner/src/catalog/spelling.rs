@@ -18,7 +18,7 @@ use super::{
     system,
 };
 use crate::parser::Outline;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::{ObjectKind, Type};
 use std::borrow::Cow;
 use std::ops::Range;

@@ -26,7 +26,7 @@ use super::user_type::definer;
 use super::written_type::built_in_type;
 use super::{ColumnId, FIRST_USER_OID, definition, id_within};
 use crate::parser::parse_expr;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::Error;
 use quorate_types::{Type, TypeContext, Value, row};
 use sqlparser::ast;

@@ -11,7 +11,7 @@ use crate::plan::cost::{self, Prices};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
 use crate::plan::{CompareOp, Expr};
 use crate::statistics::{ColumnStatistics, ColumnTests, Knowledge, TableStatistics, Test, constant};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::{Category, Type, Value, row};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};

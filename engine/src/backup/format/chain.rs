@@ -12,7 +12,7 @@
 use super::archive::MANIFESTS;
 use super::seal::hex;
 use bincode::{Decode, Encode};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long small layers stay after a longer one covers them, in microseconds: a restore may be reading them.

@@ -6,7 +6,7 @@ use super::parts::{card, lapse, link, tabs};
 use super::query::{Page, Row};
 use crate::sql::types::Value;
 use maud::{Markup, html};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
 
 const HEAT: &str = "SELECT * FROM quorate.heat WHERE time > now() - interval '15 minutes'";

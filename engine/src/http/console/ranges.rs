@@ -5,7 +5,7 @@ use super::parts::{amount, card, link, table, tabs};
 use super::query::{Page, Query, Row};
 use super::{Kind, nodes};
 use maud::{Markup, html};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 
 pub(super) const PLACES: &str = "SELECT range_id, lease_holder, replicas, learners, lagging FROM quorate.ranges";
 const RANGES: &str = "SELECT * FROM quorate.ranges";

@@ -2,7 +2,7 @@
 
 use crate::error::Result;
 use crate::node::Inner;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Feature, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span};

@@ -15,7 +15,7 @@ use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepar
 use quorate_exec::cluster::{Boundary, SettingStatus, Trust, Warning, no_authority};
 use quorate_exec::monitor::{Answers, Monitor, Question};
 use quorate_net::identity::ServerCertificate;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::{Feature, NodeId, RangeId, ReplicaRole, Span, codec};

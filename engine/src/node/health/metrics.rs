@@ -15,7 +15,7 @@ use quorate_exec::backup::records;
 use quorate_exec::monitor::{Counts, Sample, State};
 use quorate_exec::subscription;
 use quorate_net::runtime::Instant;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::{Histogram, NodeId, ReplicaRole, Role, Space};
 use quorate_txn::TxnId;
 use quorate_txn::history::holds;

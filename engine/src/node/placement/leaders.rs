@@ -15,7 +15,7 @@
 
 use super::nearness::is_about;
 use super::survey::{LedRange, NodeState, Order, Survey};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -12,7 +12,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::node::Inner;
 use crate::node::upkeep::rest;
 use quorate_net::runtime::Instant;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Feature, RangeId, Role, Span};
 use quorate_txn::api::{Reply, Request};

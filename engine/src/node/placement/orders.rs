@@ -4,7 +4,7 @@ use super::survey::{LedRange, Order, Report};
 use crate::node::Inner;
 use crate::node::start::tell;
 use futures::{StreamExt, stream};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::store::{ChangeOutcome, Event, ReplicaView};
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeId, ReplicaRole, Role};
 use quorate_txn::timing::RAFT_TICK;

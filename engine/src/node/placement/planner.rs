@@ -6,7 +6,7 @@ use crate::node::Inner;
 use crate::node::dispatch::{DEMAND, LEADS, ORDERS, SURVEY};
 use futures::future::{join, join_all};
 use quorate_net::runtime::Instant;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::{DIRECTORY_RANGE, Feature, NodeId, RangeId, ReplicaRole, Role, codec};
 use quorate_txn::router::Demand;
 use std::cmp::Reverse;

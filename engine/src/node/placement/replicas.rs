@@ -19,7 +19,7 @@
 
 use super::Locality;
 use super::survey::{LedRange, NodeState, Order, Survey, voters_among};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::range::ReplicaChange::{AddLearner, Promote, Remove};
 use quorate_storage::range::{MemberChange, ReplicaChange};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ReplicaRole};

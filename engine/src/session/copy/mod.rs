@@ -48,8 +48,9 @@ pub struct CopyIn {
     deadline: Option<Instant>,
     /// The mark before its first write.
     mark: Option<Mark>,
-    /// The statements that follow in the same text.
-    pub(super) rest: Option<(Arc<str>, Vec<Statement>)>,
+    /// The statements that follow in the same text. Without the trait object, each crate that drops a session would compile the
+    /// drop code of the whole syntax tree.
+    pub(super) rest: Option<(Arc<str>, Box<dyn Iterator<Item = Statement> + Send + Sync>)>,
 }
 
 impl std::fmt::Debug for CopyIn {
@@ -231,7 +232,7 @@ impl Session {
             origins.resize(rows.len(), origin);
         }
         let mut context = copy.run.context(txn, &self.gateway.client);
-        let inserted = copy.inserter.insert(&mut context, &plan.insert, rows).await;
+        let inserted = copy.inserter.insert_boxed(&mut context, &plan.insert, rows).await;
         inserted.map_err(|error| {
             let Some(&(number, fields)) = origins.get(copy.inserter.place) else { return error };
             match error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR) {
@@ -246,7 +247,7 @@ impl Session {
     /// [`Session::simple`].
     #[crate::boxed]
     pub async fn copy_done(&mut self, mut copy: CopyIn, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
-        let rest = copy.rest.take();
+        let rest = copy.rest.take().map(|(sql, statements)| (sql, statements.collect()));
         let tag = match self.copy_finish(&mut copy).await {
             Ok(tag) => tag,
             Err(error) => {

@@ -106,8 +106,9 @@ impl Session {
                 }
             };
             if let Some(mut copy) = self.send(execution, sink).await? {
-                let rest: Vec<Statement> = statements.collect();
-                copy.rest = (!rest.is_empty() || mode == ExecuteMode::Text).then_some((sql, rest));
+                if !statements.as_slice().is_empty() || mode == ExecuteMode::Text {
+                    copy.rest = Some((sql, Box::new(statements)));
+                }
                 return Ok(Some(copy));
             }
             if !statements.as_slice().is_empty() {

@@ -5,7 +5,7 @@ use crate::error::is_significant;
 use crate::lex::token_cursor::{Cursor, is_word};
 use crate::statement::StatementKind;
 use crate::statement::definition::Definition;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use sqlparser::ast;
 use sqlparser::tokenizer::{Token, TokenWithSpan};

@@ -18,7 +18,7 @@
 use super::dialect::{is_other_operator, keyword};
 use crate::error::is_significant;
 use crate::lex::token_cursor::is_word;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::identifier::is_reserved_word;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Whitespace};

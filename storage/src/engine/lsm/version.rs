@@ -10,7 +10,7 @@ use super::inventory::{Inventory, TableRecord};
 use super::table::{self, Table};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

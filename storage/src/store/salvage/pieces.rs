@@ -15,7 +15,7 @@ use crate::keys::local_key;
 use crate::range::local;
 use crate::{Error, FIRST_USER_RANGE, Keyspace, Op, RangeDescriptor, Span, codec};
 use bincode::{Decode, Encode};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 

@@ -7,7 +7,7 @@ use crate::store::event::{ChangeOutcome, Event};
 use crate::store::lease::Said;
 use crate::store::{Lease, RaftBody, Role, StoreSettings};
 use crate::{Command, NodeId, Outcome, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::sync::Arc;
 use tokio::sync::oneshot::channel;
 

@@ -3,7 +3,7 @@
 use super::world::{World, key};
 use crate::history::{ChangeScan, Interval, KeyChange, OrderedChanges, holds};
 use crate::{Client, Error, TxnId};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use std::time::Duration;
 

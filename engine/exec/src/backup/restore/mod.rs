@@ -93,6 +93,7 @@ pub struct Restoration {
 impl Restoration {
     /// Plans a restore and loads its rows. The caller keeps a hold or an open transaction from before the call until it has
     /// published.
+    #[crate::boxed]
     pub async fn load(
         context: &mut Context<'_>,
         image: &Image,
@@ -122,6 +123,7 @@ impl Restoration {
 
     /// Writes the descriptors in the transaction of `context`. [`Self::holds_in`] must be true of that transaction's
     /// catalog.
+    #[crate::boxed]
     pub async fn publish(&self, context: &mut Context<'_>) -> Result<CatalogChange> {
         let before = context.env.facts.catalog.clone();
         let relied: Arc<[Span]> = self.relied.iter().map(|it| Span::point(&store::descriptor_key(it.id()))).collect();

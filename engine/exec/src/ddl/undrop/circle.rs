@@ -6,8 +6,8 @@
 //! their last definitions.
 
 use super::Dropped;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::{Descriptor, Shared, Table, TableId, Tie};
+use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -22,7 +22,6 @@ use crate::history::{descriptors, need_changes};
 use crate::sequence;
 use circle::Member;
 use names::Names;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::{
@@ -30,6 +29,7 @@ use quorate_planner::catalog::{
     TableId,
 };
 use quorate_planner::plan::needs::{denied_object, denied_owner};
+use quorate_sort::IndirectSort;
 use quorate_txn::history::{ChangeScan, Interval, holds};
 use quorate_txn::{Error as TxnError, Transaction, TxnId};
 use quorate_types::error::{Error, Result, SqlState};

@@ -9,7 +9,6 @@ use super::super::user_type::refreshed_table;
 use super::super::writer::Writer;
 use super::{Dropped, Names, describe_then, needs, schema_now};
 use crate::eval::Notice;
-use quorate_outline::IndirectSort;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
     CatalogView, Dependency, Described, ForeignKey, NameKind, Object, Part, Reference, Shared, Table, TableId, Tie,
@@ -17,6 +16,7 @@ use quorate_planner::catalog::{
 };
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_planner::plan::rules::may_refer;
+use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

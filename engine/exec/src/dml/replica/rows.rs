@@ -3,7 +3,6 @@
 use super::{Row, Target};
 use crate::change::Change;
 use crate::memory::{LISTED, MemoryCharge};
-use quorate_outline::IndirectSort;
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value};
 use std::collections::BTreeMap;
@@ -113,7 +112,8 @@ impl<'t> Rows<'t> {
 
     /// The net effect in the order of the last changes, and the positions of these.
     pub(super) fn into_changes(mut self) -> (Vec<Change>, Vec<usize>) {
-        self.slots.indirect_sort_by_key(|slot| slot.changed_by);
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+        self.slots.sort_by_key(|slot| slot.changed_by);
         let change = |slot: Slot| match (slot.stored, slot.now, slot.changed_by?) {
             (Some(old), Some(new), at) => Some((Change::Update { old, new }, at)),
             (Some(old), None, at) => Some((Change::Delete(old), at)),

@@ -19,7 +19,7 @@ use crate::catalog::{Index, Relation, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
 use crate::plan::ddl::AlterAction;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, AlterColumnOperation as A, AlterTableOperation as Op, Spanned};
 

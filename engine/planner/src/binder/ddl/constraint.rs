@@ -11,7 +11,7 @@ use crate::plan::Expr;
 use crate::plan::ddl::{NewCheck, NewForeignKey, NewIndex};
 use crate::plan::dml::TableCheck;
 use crate::plan::rules::may_refer;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use std::collections::BTreeSet;

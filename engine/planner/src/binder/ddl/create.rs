@@ -13,7 +13,7 @@ use crate::parser::Like;
 use crate::plan::Ddl;
 use crate::plan::ddl::{CreateTable, NewIndex};
 use crate::plan::logical::Query;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, can_cast};
 use sqlparser::ast::{self, Spanned};

@@ -10,7 +10,7 @@ use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Column, DomainCheck, UserType};
 use crate::parser::{Attribute, DomainClause};
 use crate::plan::{Ddl, Expr, Need, TypeChange, Validation, ValueRule};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::Form;

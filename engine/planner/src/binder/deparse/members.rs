@@ -19,7 +19,7 @@ use crate::catalog::spelling::Edits;
 use crate::catalog::system::PG_CATALOG;
 use crate::parser::{Outline, bytes_of, parse_expr, room_of};
 use crate::plan::Expr;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use quorate_types::{Type, meter};
 use sqlparser::ast::{self, BinaryOperator, Spanned};

@@ -18,7 +18,7 @@ use crate::binder::expr::operator_schema::comparison_extension;
 use crate::binder::expr::{is_row, symmetric_bound};
 use crate::catalog::Stored;
 use crate::parser::{Outline, bytes_of};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::{Type, common_type, meter};
 use sqlparser::ast::{self, Expr as E, Spanned};
 use std::ops::Range;

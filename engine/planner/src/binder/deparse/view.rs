@@ -21,7 +21,7 @@ use crate::catalog::routine::Routine;
 use crate::catalog::stored::{Name, NameRef, Source};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table, View, quote_ident};
 use crate::parser::{Outline, room_of};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result};
 use quorate_types::{ObjectKind, TypeContext};
 use sqlparser::ast::{SelectItem, SetExpr};

@@ -16,7 +16,7 @@ use crate::plan::bound::Bound;
 use crate::plan::collation::Derivation;
 use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind, columns_of};
 use crate::plan::{CompareOp, Expr, Need, RoutineCall, TableFunction, Volatility};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type};
 use sqlparser::ast;

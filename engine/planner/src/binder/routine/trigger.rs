@@ -11,7 +11,7 @@ use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table}
 use crate::parser::CreateTrigger;
 use crate::plan::logical::{Col, Rel};
 use crate::plan::{BoundTrigger, Ddl, Expr, Need, RoutineCall, RoutineChange, Triggers};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;

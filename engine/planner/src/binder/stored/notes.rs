@@ -14,7 +14,7 @@ use crate::catalog::{ColumnId, Stored, quote_ident};
 use crate::parser::{Outline, bytes_of};
 use crate::plan::Expr;
 use crate::plan::logical::ColId;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Type, Value};
 use sqlparser::tokenizer::Span;

@@ -18,7 +18,7 @@ use crate::catalog::stored::{Name, NameRef, Source};
 use crate::catalog::{ColumnId, Stored, Table, TableId, quote_ident};
 use crate::parser::{Outline, bytes_of};
 use crate::plan::logical::ColId;
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::Type;
 use quorate_types::error::Result;
 use sqlparser::ast;

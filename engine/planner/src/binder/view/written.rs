@@ -19,7 +19,7 @@ use crate::plan::logical::{Col, ColId, Query, Rel, renumber};
 use crate::plan::rules::{ViewCheck, ViewCondition};
 use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, Needs};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::stack::Room;
 use sqlparser::ast::{self, SetExpr, TableFactor};

@@ -16,7 +16,7 @@ use super::role::{Ownership, Role};
 use super::{Descriptor, Record, SearchPath, VirtualTable, links, system};
 use crate::parser;
 use imbl::{OrdMap, OrdSet};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use quorate_types::identifier::{MAX_NAME, cut_name};
 use quorate_types::stack::Room;
 use std::collections::BTreeMap;

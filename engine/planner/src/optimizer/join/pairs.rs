@@ -1,7 +1,7 @@
 //! The pairs of connected sets of leaves that an edge connects, each once (Moerkotte and Neumann, DPccp).
 
 use super::graph::{Set, members};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 
 /// Beyond this many pairs, the search is greedy.
 const MOST_PAIRS: usize = 10_000;

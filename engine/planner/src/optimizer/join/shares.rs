@@ -8,7 +8,7 @@ use super::graph::{Graph, Leaf, Set, members, single};
 use crate::optimizer::estimate::Estimator;
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, JoinKind};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The share of rows that a semi or anti join keeps if statistics do not say.

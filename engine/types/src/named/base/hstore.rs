@@ -11,7 +11,7 @@ use super::{BaseCast, BaseType};
 use crate::budget::Budget;
 use crate::error::{Error, Result, SqlState};
 use crate::{CastKind, Json, Text, Type, Value, binary, interrupt, oid};
-use quorate_outline::IndirectSort;
+use quorate_sort::IndirectSort;
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::sync::Arc;

@@ -3,6 +3,10 @@
 //! The standard library generates its sort, several kilobytes of machine code, for each closure that is passed to it. Here
 //! one copy sorts the indexes of the items through a dynamic comparison, and the items are then swapped into that order.
 //! Clippy refuses the other sorts, except for `sort_unstable` and `sort_by_cached_key`, which have one copy for each type.
+//!
+//! Invariant: the order is that of the standard library's stable sort.
+//! Invariant: sorting a short slice allocates nothing.
+//! Invariant: this crate has no dependencies, so every other crate may use it.
 
 use std::cmp::Ordering;
 
