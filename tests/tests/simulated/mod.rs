@@ -105,7 +105,7 @@ fn nothing_is_violated_between_distant_nodes() {
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn nothing_is_violated_between_distant_nodes_with_further_seeds() {
-    check_with_distance(4..20);
+    check_with_distance(0..20);
 }
 
 /// Nodes die for good, others take their places, and what they held is gone when they come back after all. Returns how many
@@ -123,7 +123,7 @@ fn nodes_and_replicas_come_and_go() {
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn nodes_and_replicas_come_and_go_with_further_seeds() {
-    assert_eq!(check_with_topology(3..30), Kind::TOPOLOGY.len());
+    assert_eq!(check_with_topology(0..30), Kind::TOPOLOGY.len());
 }
 
 #[test]
