@@ -549,7 +549,7 @@ impl Store {
     }
 
     /// Emits the messages and notices that passes have gathered.
-    pub(super) fn flush<S: EffectSink>(&mut self, sink: &mut S) {
+    pub(super) fn flush(&mut self, sink: &mut dyn EffectSink) {
         self.outbox.flush(sink);
         for notice in self.notices.drain(..) {
             sink.notice(notice);

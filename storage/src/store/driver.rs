@@ -77,11 +77,11 @@ impl Inbox {
 ///
 /// # Errors
 /// The error that stopped the store.
-pub fn raft_loop<S: EffectSink>(
+pub fn raft_loop(
     mut store: Store,
     mut inbox: Inbox,
     tasks: &ApplySender,
-    sink: &mut S,
+    sink: &mut dyn EffectSink,
     clock: impl Fn() -> Instant,
 ) -> Result<(), Error> {
     let views = store.views.clone();
@@ -122,10 +122,10 @@ pub fn raft_loop<S: EffectSink>(
 }
 
 /// Handles events until no sibling is missing, for `patience` at most.
-pub(super) fn gather<S: EffectSink>(
+pub(super) fn gather(
     store: &mut Store,
     inbox: &Inbox,
-    sink: &mut S,
+    sink: &mut dyn EffectSink,
     clock: &impl Fn() -> Instant,
     patience: Duration,
 ) {
@@ -210,12 +210,12 @@ enum DeferredEffect {
 }
 
 /// Passes effects on until the log appends, and defers those after it.
-struct DeferringSink<'a, S> {
-    sink: &'a mut S,
+struct DeferringSink<'a> {
+    sink: &'a mut dyn EffectSink,
     deferred: &'a mut Deferred,
 }
 
-impl<S: EffectSink> EffectSink for DeferringSink<'_, S> {
+impl EffectSink for DeferringSink<'_> {
     fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>) {
         if self.deferred.waits {
             self.deferred.effects.push(DeferredEffect::Send(to, urgency, messages));
@@ -241,11 +241,11 @@ impl<S: EffectSink> EffectSink for DeferringSink<'_, S> {
 ///
 /// # Errors
 /// The error that stopped the store.
-pub async fn raft_task<S: EffectSink>(
+pub async fn raft_task(
     mut store: Store,
     mut inbox: Inbox,
     tasks: tokio::sync::mpsc::UnboundedSender<Vec<ApplyTask>>,
-    sink: &mut S,
+    sink: &mut dyn EffectSink,
     pace: &mut dyn Pace,
 ) -> Result<(), Error> {
     let views = store.views.clone();

@@ -163,7 +163,7 @@ pub enum ChangeOutcome {
 }
 
 /// Receives a store's effects, in the order in which they must happen.
-pub trait EffectSink {
+pub trait EffectSink: Send {
     /// Send these messages to `to`, as one envelope.
     fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>);
     /// Reports an event to the node.

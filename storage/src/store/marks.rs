@@ -149,7 +149,7 @@ impl Store {
     }
 
     /// Appends a new life, or marks of peers that have waited too long for a batch.
-    pub(super) fn save_marks<S: EffectSink>(&mut self, sink: &mut S) -> Result<(), Error> {
+    pub(super) fn save_marks(&mut self, sink: &mut dyn EffectSink) -> Result<(), Error> {
         let (marks, mut batch) = (&self.views.marks, LogBatch::default());
         let is_new = {
             let mut state = marks.0.lock();
@@ -172,7 +172,7 @@ impl Store {
     }
 
     /// Tells the sink that the log has appended, and how far it has counted.
-    pub(super) fn appended_for<S: EffectSink>(&self, sink: &mut S) {
+    pub(super) fn appended_for(&self, sink: &mut dyn EffectSink) {
         sink.appended();
         let state = self.views.marks.0.lock();
         // Opening may have appended before the life began.

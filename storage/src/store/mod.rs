@@ -13,7 +13,7 @@
 //!               atomic.rs (proposals for several ranges, all or none)   apply_queue.rs (to the applier)
 //!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs   merges.rs
 //!   idleness    sleep.rs (of ranges)   neighbours.rs (heartbeats of nodes)
-//!   messages    message.rs   validate.rs   outbox.rs (priorities)
+//!   messages    message.rs   envelope.rs   validate.rs   outbox.rs (priorities)
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
 //!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
 //!    old copies  lives.rs (the history of a log)   marks.rs (kept in the log, sent to peers)
@@ -62,6 +62,7 @@ mod checksum;
 mod core;
 mod damage;
 pub mod driver;
+pub mod envelope;
 mod event;
 mod handle;
 mod images;

@@ -77,7 +77,7 @@ impl Outbox {
         self.queued.clear();
     }
 
-    pub(super) fn flush<S: EffectSink>(&mut self, sink: &mut S) {
+    pub(super) fn flush(&mut self, sink: &mut dyn EffectSink) {
         for ((urgency, to), messages) in std::mem::take(&mut self.queued) {
             in_envelopes(messages, |envelope| sink.send(to, urgency, envelope));
         }

@@ -45,7 +45,7 @@ impl Store {
     ///
     /// # Errors
     /// Any error of the log; it stops the store.
-    pub fn process<S: EffectSink>(&mut self, sink: &mut S) -> Result<Vec<ApplyTask>, Error> {
+    pub fn process(&mut self, sink: &mut dyn EffectSink) -> Result<Vec<ApplyTask>, Error> {
         if let Some(failure) = self.failure() {
             return Err(failure);
         }
@@ -91,7 +91,7 @@ impl Store {
     }
 
     /// Runs a pass, or only its first half if some tasks need not wait for the append.
-    fn pass<S: EffectSink>(&mut self, sink: &mut S) -> Result<(), Error> {
+    fn pass(&mut self, sink: &mut dyn EffectSink) -> Result<(), Error> {
         let pass = match self.gathered.take() {
             Some(pass) => pass,
             None => {
@@ -120,7 +120,7 @@ impl Store {
 
     /// Sends the messages that leaders may send before the next fsync. It is the beginning of [`Store::process`],
     /// except that events may be handled after it.
-    pub(super) fn send_ahead<S: EffectSink>(&mut self, sink: &mut S) {
+    pub(super) fn send_ahead(&mut self, sink: &mut dyn EffectSink) {
         for range in &self.dirty {
             if let Some(peer) = self.peers.get_mut(range)
                 && !peer.is_installing()
@@ -142,7 +142,7 @@ impl Store {
         Ok(pass)
     }
 
-    fn append<S: EffectSink>(&mut self, mut pass: Pass, sink: &mut S) -> Result<(), Error> {
+    fn append(&mut self, mut pass: Pass, sink: &mut dyn EffectSink) -> Result<(), Error> {
         pass.batch.granted = self.raise_granted(pass.granted);
         let granted = pass.batch.granted.unwrap_or(self.granted);
         if !pass.batch.groups.is_empty() || granted > self.granted {

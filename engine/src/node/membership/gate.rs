@@ -26,6 +26,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_net::{Message, PeerId, Transport};
 use quorate_storage::mutation::planted;
+use quorate_storage::store::envelope::{self, Greeting};
 use quorate_storage::store::{Chain, Event, Finding, Mark, Marks, RaftMessage, Urgency};
 use quorate_storage::{ClusterVersion, Error, Feature, NodeId, StoreHandle, codec};
 use std::collections::BTreeSet;
@@ -50,25 +51,6 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// becomes due, and then that one travels.
 const LINGER: Duration = GREETINGS.saturating_mul(3);
 
-#[derive(Clone, Copy, Debug, Default, Encode, Decode)]
-struct Greeting {
-    /// `None` from a node that has forgotten, and for an envelope without marks.
-    own: Option<Mark>,
-    yours: Option<Mark>,
-}
-
-impl Greeting {
-    fn to(node: NodeId, marks: &Marks) -> Greeting {
-        Greeting { own: marks.own(), yours: marks.of(node) }
-    }
-
-    /// Whether the receiver is known to understand marks. One that has sent a mark does, whatever version this node has
-    /// heard of.
-    fn is_understood(&self, version: &ClusterVersion) -> bool {
-        self.own.is_some() && (self.yours.is_some() || version.has(Feature::Marks))
-    }
-}
-
 /// The envelope of these messages for a node.
 pub(in crate::node) fn envelope(
     to: NodeId,
@@ -84,16 +66,16 @@ pub(in crate::node) fn envelope(
             Urgency::Ordinary => MARKED_RAFT,
             Urgency::Bulk => BULK_RAFT,
         };
-        Message { kind, payload: codec::encode(&(greeting, messages)).into() }
+        Message { kind, payload: envelope::encode_marked(greeting, messages).into() }
     } else {
-        Message { kind: RAFT, payload: codec::encode(&messages).into() }
+        Message { kind: RAFT, payload: envelope::encode_unmarked(messages).into() }
     }
 }
 
 fn open(envelope: &Message) -> Option<Result<(Greeting, Vec<RaftMessage>), Error>> {
     match envelope.kind {
-        MARKED_RAFT | CONTROL_RAFT | BULK_RAFT => Some(codec::decode(&envelope.payload)),
-        RAFT => Some(codec::decode(&envelope.payload).map(|messages| (Greeting::default(), messages))),
+        MARKED_RAFT | CONTROL_RAFT | BULK_RAFT => Some(envelope::decode_marked(&envelope.payload)),
+        RAFT => Some(envelope::decode_unmarked(&envelope.payload).map(|messages| (Greeting::default(), messages))),
         _ => None,
     }
 }
