@@ -19,12 +19,22 @@ use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn workloads_hold_while_a_disk_is_slow() {
+    play_with_slow_disks(&["bank"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
+async fn further_workloads_hold_while_a_disk_is_slow() {
+    play_with_slow_disks(&["list-append"]).await;
+}
+
+async fn play_with_slow_disks(workloads: &[&'static str]) {
     if !runs("strace", &["-V"]) {
         return;
     }
     let mut cluster = Cluster::start([LOOPBACK; 3]).await;
     let mut victims = (0..3).cycle();
-    for name in ["list-append", "bank"] {
+    for name in workloads {
         play(&mut cluster, name, "a disk slow", async |cluster, _| {
             slow_down(&cluster.servers[victims.next().unwrap()]).await;
         })

@@ -177,12 +177,22 @@ async fn start(network: &Arc<Network>, root: &std::path::Path) -> Cluster {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn workloads_hold_while_datagrams_are_late_and_doubled() {
+    play_in_all_weathers(&["register"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
+async fn further_workloads_hold_while_datagrams_are_late_and_doubled() {
+    play_in_all_weathers(&["list-append", "bank", "long-fork"]).await;
+}
+
+async fn play_in_all_weathers(workloads: &[&'static str]) {
     let root = tempfile::tempdir().unwrap();
     let network = Network::new();
     let mut cluster = start(&network, root.path()).await;
     assert_eq!(network.counts.of_faults(), [0, 0, 0]);
     let mut weathers = [SLOW, ROUGH, DOUBLE, STORM].into_iter().cycle();
-    for name in ["list-append", "register", "bank", "long-fork"] {
+    for name in workloads {
         play(&mut cluster, name, "datagrams delayed, reordered, doubled", async |_, rng| {
             let weather = weathers.next().unwrap();
             let did = network.blow(weather, Duration::from_millis(rng.random_range(1_000..3_000))).await;

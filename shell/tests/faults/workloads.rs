@@ -77,8 +77,18 @@ async fn kill_or_pause(cluster: &mut Cluster, rng: &mut StdRng) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn workloads_hold_while_processes_are_killed_and_paused() {
+    play_with_kills_and_pauses(&["list-append"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
+async fn further_workloads_hold_while_processes_are_killed_and_paused() {
+    play_with_kills_and_pauses(&["register", "set", "skew"]).await;
+}
+
+async fn play_with_kills_and_pauses(workloads: &[&'static str]) {
     let mut cluster = Cluster::start([LOOPBACK; 3]).await;
-    for name in ["list-append", "register", "set", "skew"] {
+    for name in workloads {
         play(&mut cluster, name, "a server killed or paused", kill_or_pause).await;
     }
 }

@@ -6,6 +6,7 @@ use super::generator::Generator;
 use super::{has_sqlite3, paths, sqlite3};
 use crate::support::{pipe, run};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 const ROWS: usize = 12;
 const VIEWS: usize = 110;
@@ -139,12 +140,22 @@ fn play(seed: u64) -> (usize, Vec<String>) {
 
 #[test]
 fn random_expressions_mean_what_they_mean_in_sqlite() {
+    let seeds = std::env::var("IMPORT_SEEDS").unwrap_or_else(|_| "0..1".to_owned());
+    let (first, end) = seeds.split_once("..").unwrap();
+    compare_with_sqlite(first.parse().unwrap()..end.parse().unwrap());
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn further_random_expressions_mean_what_they_mean_in_sqlite() {
+    compare_with_sqlite(1..5);
+}
+
+fn compare_with_sqlite(seeds: Range<u64>) {
     if !has_sqlite3() {
         return;
     }
-    let seeds = std::env::var("IMPORT_SEEDS").unwrap_or_else(|_| "0..5".to_owned());
-    let (first, end) = seeds.split_once("..").unwrap();
-    let (counts, differences): (Vec<usize>, Vec<_>) = (first.parse().unwrap()..end.parse().unwrap()).map(play).unzip();
+    let (counts, differences): (Vec<usize>, Vec<_>) = seeds.map(play).unzip();
     let (compared, all) = (counts.iter().sum::<usize>(), counts.len() * (VIEWS + 2 * TABLES));
     println!("compared {compared} of {all} objects");
     assert!(differences.concat().is_empty(), "{}", differences.concat().join("\n"));

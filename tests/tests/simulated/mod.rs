@@ -47,9 +47,9 @@ fn check_replays(seeds: Range<u64>) {
 
 #[test]
 fn a_seed_decides_everything_that_happens() {
-    check_replays(0..2);
+    let silent = check(&plan(0, &Kind::ALL));
     let told = check(&Plan { tells: true, ..plan(0, &Kind::ALL) });
-    assert_eq!(told.hash, check(&plan(0, &Kind::ALL)).hash, "a story changes nothing");
+    assert_eq!((told.hash, told.messages), (silent.hash, silent.messages), "a run repeats, also with a story");
     assert!(told.story.iter().any(|line| line.contains("register")), "it tells what registers held");
     assert_ne!(check(&plan(0, &[])).hash, check(&plan(10, &[])).hash);
 }
@@ -57,7 +57,7 @@ fn a_seed_decides_everything_that_happens() {
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn further_seeds_decide_everything_that_happens() {
-    check_replays(2..20);
+    check_replays(1..20);
 }
 
 #[test]
@@ -136,10 +136,9 @@ fn followers_that_sleep_on_under_a_restarted_leader_are_found() {
     check(&plan((0..10).find(finds).expect("ten seeds do not find incarnation-ignored")));
 }
 
-#[test]
-fn damaged_replicas_are_replaced_beside_other_faults() {
+fn check_with_damage(seeds: Range<u64>) {
     let kinds = [&Kind::LASTING[..], &[Kind::BitRot]].concat();
-    for seed in 0..6 {
+    for seed in seeds {
         let mut others = plan(seed, &kinds).faults;
         others.retain(|fault| fault.kind != Kind::BitRot);
         assert_eq!(others, plan(seed, &Kind::LASTING).faults);
@@ -147,20 +146,34 @@ fn damaged_replicas_are_replaced_beside_other_faults() {
     }
 }
 
+#[test]
+fn damaged_replicas_are_replaced_beside_other_faults() {
+    check_with_damage(0..2);
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn damaged_replicas_are_replaced_with_further_seeds() {
+    check_with_damage(2..6);
+}
+
 /// Regression: a duplicated lock request took locks for a transaction that had ended, and they were never released.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_late_lock_request_locks_nothing_for_ever() {
     check(&Plan::of(2, "counter", 5, 300, &Kind::FIRST));
 }
 
 /// The large rows of a rewrite filled a batch without giving an event, and the empty batch was taken for the end of the interval.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_feed_goes_on_behind_large_changes_that_it_passes_over() {
     check(&Plan::of(1001, "backup", 5, 300, &Kind::ALL));
 }
 
 /// The store's apply loop had failed, and the node did not notice.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_failed_applier_stops_its_node() {
     check(&Plan::of(19, "tpcc", 5, 300, &Kind::FIRST));
 }
@@ -168,12 +181,14 @@ fn a_failed_applier_stops_its_node() {
 /// Regression: a crash undid a split, and an image of the left half replaced the log that would have repeated the
 /// split.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_split_is_not_undone_under_an_image() {
     check(&Plan::of(184, "skew", 5, 300, &Kind::FIRST));
 }
 
 /// Regression: a split whose reply was lost found that its key already began a range, and retried for ever.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_split_that_was_made_is_not_tried_for_ever() {
     check(&Plan::of(35, "sequential", 5, 300, &Kind::FIRST));
 }
@@ -181,6 +196,7 @@ fn a_split_that_was_made_is_not_tried_for_ever() {
 /// Regression: a replica voted before the split that gave it its data, so the leader took it for empty and got no reply
 /// to its images. Then two nodes passed leadership back and forth, each believing that the other led nothing.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_replica_that_voted_before_its_split_is_found_out() {
     check(&Plan::of(1761, "set", 5, 300, &Kind::FIRST));
     check(&Plan::of(1120, "bank", 5, 300, &Kind::FIRST));

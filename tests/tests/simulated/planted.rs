@@ -12,9 +12,9 @@ use tokio::time::{sleep, timeout};
 const NEARBY: u64 = 40;
 
 /// A pinned seed found its bug when it was pinned; any change of the schedule may move it a little.
-fn check_seeds(tenths: Range<usize>) {
+fn check_seeds(twentieths: Range<usize>) {
     let pinned = mutations().filter(|mutation| matches!(mutation.finder, Finder::Seed { .. }));
-    for (_, mutation) in pinned.enumerate().filter(|(at, _)| tenths.contains(&(at % 10))) {
+    for (_, mutation) in pinned.enumerate().filter(|(at, _)| twentieths.contains(&(at % 20))) {
         match mutation.search(NEARBY).unwrap() {
             None | Some(Pin::Holds(_) | Pin::Moved(_)) => {}
             Some(Pin::Lost) => panic!("no run noticed that {} ({}): run simulate --pin", mutation.what, mutation.name),
@@ -31,13 +31,13 @@ fn planted_bugs_are_found() {
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn further_planted_bugs_are_found_first_half() {
-    check_seeds(1..5);
+    check_seeds(1..10);
 }
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn further_planted_bugs_are_found_second_half() {
-    check_seeds(5..10);
+    check_seeds(10..20);
 }
 
 /// Plays a scene on three nodes through the first, which leads all ranges.
