@@ -13,7 +13,8 @@
 #
 # Each database is loaded once. --runs counts the pairs of turns. --ramp is the warm-up before a server's first turn, in
 # seconds; later turns have a fifth of it. The servers listen on the 60 ports above $PORT (7500).
-# With --against, TPC-C is run by the nodes of another binary of Quorate, such as the last release, in place of PostgreSQL.
+# With --against, another binary of Quorate, such as the last release, takes PostgreSQL's place in single, repl and points.
+# These rows then also give the servers' CPU time for each new order or read. Many short turns steady it: --seconds 2 --runs 31.
 # Needs Debian's postgresql and postgresql-contrib (pgbench), and root (PostgreSQL runs as the user postgres). Starts
 # one durable PostgreSQL, or a primary with two synchronous standbys (ANY 1), and one Quorate node or three processes.
 # Both systems stay up, so that their caches stay warm. They take turns (PostgreSQL, Quorate, PostgreSQL, ...), so that a
@@ -156,24 +157,44 @@ if [ -n "$against" ]; then
     if [ "$1" = old ]; then server=$against ports=$((first_ports + 30)); else server=$quorate ports=$first_ports; fi
     nodes=$1 q_url=postgres://root@127.0.0.1:$((ports + 1))/postgres
   }
-  releases() { # KIND
+  transact() { # ROW SEED SECONDS: prints the number of new orders, or of reads by key
+    local seconds=$3
+    if [ "$1" = points ]; then
+      pgbench -n -b select-only -M prepared -c "$clients" -j 2 -T "$seconds" "$q_url" | awk '/actually processed/ { print $NF }'
+    else
+      tpcc "$q_url" prepared "$2" 0 >/dev/null
+      field "$dir/run.json" new_orders | tr -d '[' | cut -d , -f 1
+    fi
+  }
+  releases() { # ROW
+    local -A processes
+    local first own ticks count
     for nodes in old new; do
       of "$nodes"
-      "start_quorate_$1"
-      load "$q_url"
+      first=${#pids[@]}
+      "start_quorate_${1/points/single}"
+      processes[$nodes]=${pids[*]:first}
+      if [ "$1" = points ]; then pgbench -i -q -s "$scale" "$q_url" 2>/dev/null; else load "$q_url"; fi
+      transact "$1" 0 "$ramp" >/dev/null
     done
     for run in $(seq "$runs"); do
       for nodes in old new; do
         of "$nodes"
-        tpcc "$q_url" prepared "$run" "$(warming "$run")" >>"$dir/$1.$nodes"
+        read -ra own <<<"${processes[$nodes]}"
+        ticks=$(cpu_ticks_of "${own[@]}")
+        count=$(transact "$1" "$run" "$seconds")
+        ticks=$(($(cpu_ticks_of "${own[@]}") - ticks))
+        echo $((count * 60 / seconds)) >>"$dir/$1.$nodes"
+        echo $((ticks * 1000000000 / $(getconf CLK_TCK) / count)) >>"$dir/$1.$nodes.cpu"
       done
     done
     end_round
-    report "$1 prepared" old "$dir/$1.old" new "$dir/$1.new"
+    report "$1, a minute" old "$dir/$1.old" new "$dir/$1.new"
+    report "$1, CPU in ns" old "$dir/$1.old.cpu" new "$dir/$1.new.cpu"
     rm -rf "$dir"/old? "$dir"/new?
   }
-  for kind in single repl; do
-    if wanted "$kind"; then releases "$kind"; fi
+  for row in single repl points; do
+    if wanted "$row"; then releases "$row"; fi
   done
   exit
 fi

@@ -108,4 +108,5 @@ split_pgbench() { # URL
 ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
 resident() { awk '/VmRSS/ { printf "%.0f MiB\n", $2 / 1024 }' "/proc/$1/status"; }
 peak() { awk '/VmHWM/ { printf "%.0f MiB\n", $2 / 1024 }' "/proc/$1/status"; }
-cpu_ticks() { local sum=0; for pid in "${pids[@]}"; do sum=$((sum + $(awk '{ print $14 + $15 }' "/proc/$pid/stat"))); done; echo "$sum"; }
+cpu_ticks_of() { local sum=0 pid; for pid in "$@"; do sum=$((sum + $(awk '{ print $14 + $15 }' "/proc/$pid/stat"))); done; echo "$sum"; }
+cpu_ticks() { cpu_ticks_of "${pids[@]}"; }
