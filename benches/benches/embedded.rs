@@ -207,7 +207,7 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 }
 
 #[tokio::main]
-pub(crate) async fn main() {
+async fn main() {
     let count = std::env::args().find_map(|argument| argument.parse().ok()).unwrap_or(6).max(1);
     let mut pairs = Vec::new();
     for pair in 1..=count {

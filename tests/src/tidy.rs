@@ -47,7 +47,8 @@ const CRATES: &[(&str, &[&str])] = &[
     ("engine/exec", &["planner", "function", "types", "vector", "pgclient", "net", "storage", "txn", "derive"]),
     ("engine", &["quorate", "exec", "planner", "function", "types", "pgclient", "net", "storage", "txn", "derive"]),
     ("benches", &["quorate", "net", "storage", "txn"]),
-    ("shell", &["quorate", "bench", "cli", "net", "pgclient"]),
+    ("shell/alloc", &[]),
+    ("shell", &["quorate", "alloc", "bench", "cli", "net", "pgclient"]),
     ("tests", &["quorate", "net", "storage", "txn", "bench", "tests", "pgclient"]),
     ("tests/models", &["storage", "txn"]),
 ];

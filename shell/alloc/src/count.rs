@@ -43,7 +43,7 @@ fn add_atomically(bytes: usize) {
 }
 
 /// The bytes that are allocated and not freed.
-pub(super) fn bytes() -> u64 {
+pub fn bytes_in_use() -> u64 {
     let sum = COUNTERS.iter().fold(0, |sum: usize, counter| sum.wrapping_add(counter.0.load(Relaxed)));
     // The counters are not read at one moment, so the sum may fall below zero.
     sum.cast_signed().max(0) as u64
@@ -63,6 +63,6 @@ mod tests {
             let count = move || if number % 4 == 3 { change(BLOCK, 0) } else { change(0, BLOCK) };
             std::thread::spawn(count).join().unwrap();
         }
-        assert_eq!((bytes() as usize + BLOCK / 2) / BLOCK, threads / 2);
+        assert_eq!((bytes_in_use() as usize + BLOCK / 2) / BLOCK, threads / 2);
     }
 }

@@ -1,0 +1,88 @@
+//! When the command's allocator returns memory to the system.
+//!
+//! Huge pages make a busy process faster, but each stays resident while any part of it is in use. That can double the
+//! resident size. So a node has them only while it is busy and far from its budget.
+
+pub use quorate_alloc::Allocator;
+
+use libmimalloc_sys::{mi_collect, mi_option_set_default, mi_option_t};
+use quorate::node::Process;
+use std::ffi::c_long;
+use std::time::Duration;
+
+// Options of mimalloc that the bindings do not name.
+const PURGE_DELAY: mi_option_t = 15;
+const COLLECT_EVERY: mi_option_t = 35;
+const ALLOW_THP: mi_option_t = 43;
+const MINIMAL_PURGE_KIB: mi_option_t = 44;
+
+/// A node with a smaller budget never has huge pages: it could exceed the budget between two checks.
+const ROOMY: u64 = 2 << 30;
+/// The time between two checks of a node's process.
+const PERIOD: Duration = Duration::from_secs(2);
+/// A process is idle after this many checks in a row, each with less than this CPU time since the last.
+const IDLE: (u32, Duration) = (5, Duration::from_millis(100));
+
+/// Sets options, unless the environment does. No other thread may run yet.
+#[expect(unsafe_code, reason = "mimalloc's options have no safe wrapper")]
+fn set_options(options: &[(mi_option_t, c_long)]) {
+    for (option, value) in options {
+        // SAFETY: options must not be set concurrently, and the process has one thread.
+        unsafe { mi_option_set_default(*option, *value) }
+    }
+}
+
+/// Makes the allocator return memory in whole huge pages, and only after ten seconds: the system zeroes each page that it
+/// hands out again, and large statements allocate and free much memory repeatedly. Call it before any thread starts.
+pub fn tune() {
+    const WHOLE_PAGES: c_long = 2;
+    Process::count_heap_with(quorate_alloc::bytes_in_use);
+    set_options(&[(ALLOW_THP, WHOLE_PAGES), (PURGE_DELAY, 10_000)]);
+}
+
+/// Replaces the options of [`tune`] by those for nodes with a budget of memory, before any thread starts. The result
+/// must run for as long as they do.
+pub(crate) fn keep_within(budget: u64) -> impl Future<Output = ()> {
+    let is_roomy = budget >= ROOMY;
+    if !is_roomy {
+        set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, 10), (COLLECT_EVERY, 200)]);
+    } else if Process::current().is_some() {
+        // The loop below returns memory sooner, at times when that costs nothing.
+        set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, 600_000)]);
+    }
+    allow_huge_pages(is_roomy);
+    async move {
+        let (mut quiet, mut cpu_before) = (0, Duration::ZERO);
+        loop {
+            tokio::time::sleep(PERIOD).await;
+            let Some(process) = Process::current() else { return };
+            let cpu = Duration::from_secs_f64(process.cpu_seconds);
+            quiet = if cpu.saturating_sub(std::mem::replace(&mut cpu_before, cpu)) < IDLE.1 { quiet + 1 } else { 0 };
+            let is_frugal = !is_roomy || quiet >= IDLE.0 || process.resident_bytes > budget / 4 * 3;
+            allow_huge_pages(!is_frugal);
+            if is_frugal {
+                return_free_memory();
+            }
+        }
+    }
+}
+
+#[expect(unsafe_code, reason = "the function has no safe wrapper")]
+fn return_free_memory() {
+    // SAFETY: it may be called on any thread at any time.
+    unsafe { mi_collect(true) }
+}
+
+/// Without this, Linux would merge the small pages that are left into huge ones again.
+#[cfg(target_os = "linux")]
+fn allow_huge_pages(allowed: bool) {
+    // mimalloc disables them when the variable says so.
+    if std::env::var_os("MIMALLOC_ALLOW_THP").is_none()
+        && let Err(error) = rustix::thread::disable_transparent_huge_pages(!allowed)
+    {
+        tracing::debug!(%error, "the use of huge pages cannot be changed");
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+fn allow_huge_pages(_: bool) {}
