@@ -360,10 +360,15 @@ async fn create(connection: &mut dyn Connection, format: Answer) -> Result<(), F
 
 async fn finalize(connection: &mut dyn Connection, format: Answer) -> Result<(), Failure> {
     let done = fetch(connection, "SELECT quorate.set_cluster_setting('cluster_version', 'newest')").await;
+    let failed_with = |state| done.as_ref().is_err_and(|error| error.sqlstate.as_deref() == Some(state));
     // Servers before 0.5.0 do not know the setting.
-    if done.as_ref().is_err_and(|error| error.sqlstate.as_deref() == Some("42704")) {
+    if failed_with("42704") {
         let message = "the upgrade cannot be finalized: the node that was asked runs an older release";
         return Err(Failure::new(Exit::Failed, message).with_hint("Start every node with the new release."));
+    }
+    if failed_with("42501") {
+        let message = "permission denied to finalize the upgrade";
+        return Err(Failure::new(Exit::Failed, message).with_hint("Connect as a superuser."));
     }
     done?;
     let rows = fetch(connection, "SHOW cluster_version").await?;
