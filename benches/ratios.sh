@@ -14,7 +14,8 @@
 # Each database is loaded once. --runs counts the pairs of turns. --ramp is the warm-up before a server's first turn, in
 # seconds; later turns have a fifth of it. The servers listen on the 60 ports above $PORT (7500).
 # With --against, another binary of Quorate, such as the last release, takes PostgreSQL's place in single, repl and points.
-# These rows then also give the servers' CPU time for each new order or read. Many short turns steady it: --seconds 2 --runs 31.
+# These rows then warm up only once, and also give the servers' CPU time within the turns, for each new order or read.
+# Many short turns steady that figure: --seconds 2 --runs 31.
 # Needs Debian's postgresql and postgresql-contrib (pgbench), and root (PostgreSQL runs as the user postgres). Starts
 # one durable PostgreSQL, or a primary with two synchronous standbys (ANY 1), and one Quorate node or three processes.
 # Both systems stay up, so that their caches stay warm. They take turns (PostgreSQL, Quorate, PostgreSQL, ...), so that a
@@ -119,6 +120,7 @@ compare() { # KIND
   rm -rf "$dir"/pg-* "$dir"/q?
 }
 
+load_pgbench() { pgbench -i -q -s "$scale" "$1" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }; } # URL
 pgbench_tps() { # URL ROW SECONDS
   local script=$2 count=$clients
   case $2 in one-client) script=tpcb-like count=1 ;; points) script=select-only ;; esac
@@ -137,9 +139,7 @@ compare_pgbench() {
   done
   start_postgres_single
   start_quorate_single
-  for url in "$pg_url" "$q_url"; do
-    pgbench -i -q -s "$scale" "$url" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }
-  done
+  for url in "$pg_url" "$q_url"; do load_pgbench "$url"; done
   split_pgbench "$q_url"
   for run in $(seq "$runs"); do
     pgbench_turn postgres "$pg_url" "$run" "${rows[@]}"
@@ -162,23 +162,26 @@ if [ -n "$against" ]; then
     if [ "$1" = points ]; then
       pgbench -n -b select-only -M prepared -c "$clients" -j 2 -T "$seconds" "$q_url" | awk '/actually processed/ { print $NF }'
     else
-      tpcc "$q_url" prepared "$2" 0 >/dev/null
+      tpcc "$q_url" prepared "$2" 0 >/dev/null || return
       field "$dir/run.json" new_orders | tr -d '[' | cut -d , -f 1
     fi
   }
   releases() { # ROW
     local -A processes
-    local first own ticks count
+    local first order own ticks count
     for nodes in old new; do
       of "$nodes"
       first=${#pids[@]}
       "start_quorate_${1/points/single}"
       processes[$nodes]=${pids[*]:first}
-      if [ "$1" = points ]; then pgbench -i -q -s "$scale" "$q_url" 2>/dev/null; else load "$q_url"; fi
+      if [ "$1" = points ]; then load_pgbench "$q_url"; else load "$q_url"; fi
       transact "$1" 0 "$ramp" >/dev/null
     done
     for run in $(seq "$runs"); do
-      for nodes in old new; do
+      # Each system goes first in every other pair of turns.
+      order=(old new)
+      if ((run % 2 == 0)); then order=(new old); fi
+      for nodes in "${order[@]}"; do
         of "$nodes"
         read -ra own <<<"${processes[$nodes]}"
         ticks=$(cpu_ticks_of "${own[@]}")
