@@ -3,6 +3,8 @@
 //! Every statement runs through this code, whereas the rest of the command is cold. As a crate of its own, it is optimized
 //! for speed in every profile.
 //!
+//! Invariant: the allocator allocates nothing for itself, and takes no lock beyond mimalloc's.
+//! Invariant: a failed allocation does not change the count.
 //! Invariant: no method of [`Allocator`] is `#[inline]`, or the command would compile it at its own level of optimization.
 
 mod count;
