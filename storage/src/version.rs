@@ -14,7 +14,7 @@
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
 //!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
 //!                                   CheckedTopN
-//!   6         0.5.0 and later       -
+//!   6         0.5.0 and later       LockRules, DefaultIsolation
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -105,6 +105,10 @@ pub enum Feature {
     Replication,
     /// Reduced scans that compute the other values of a projection below a top N, to see whether one fails.
     CheckedTopN,
+    /// The requests and records by which transactions of all isolation levels respect each other's locks.
+    LockRules,
+    /// The cluster's setting for the default isolation level.
+    DefaultIsolation,
 }
 
 impl Feature {
@@ -141,6 +145,7 @@ impl Feature {
             | Feature::SchemaAdditions
             | Feature::Replication
             | Feature::CheckedTopN => 5,
+            Feature::LockRules | Feature::DefaultIsolation => 6,
         }
     }
 }
