@@ -345,12 +345,14 @@ EXPLAIN (COSTS OFF) SELECT id FROM work WHERE NOT EXISTS (SELECT FROM held WHERE
 QUERY PLAN
 Project
   ->  Limit
-        ->  Hash Anti Join
-              Hash Cond: (id = task)
-              ->  Seq Scan on work
+        ->  LockRows
+              Locks: work FOR UPDATE SKIP LOCKED
+              ->  Sort
                     Sort Key: due
-                    Lock: FOR UPDATE SKIP LOCKED, 1 at first
-              ->  Seq Scan on held
+                    ->  Hash Anti Join
+                          Hash Cond: (id = task)
+                          ->  Seq Scan on work
+                          ->  Seq Scan on held
 EXPLAIN
 
 BEGIN; SELECT id FROM work WHERE NOT EXISTS (SELECT FROM held WHERE task = id) ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED

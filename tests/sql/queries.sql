@@ -199,9 +199,11 @@ QUERY PLAN
 Sort
   Sort Key: id
   ->  Limit
-        ->  Seq Scan on t
-              Sort Key: v
-              Lock: FOR UPDATE, 1 at first
+        ->  LockRows
+              Locks: t FOR UPDATE
+              ->  Top-N Sort
+                    Sort Key: v
+                    ->  Seq Scan on t
 EXPLAIN
 
 -- Conditions that are true for the NULLs of a row without partner.

@@ -5,7 +5,7 @@
 
 use crate::keys::IndexLayout;
 use crate::run::Run;
-use quorate_planner::plan::DeclaredCursor;
+use quorate_planner::catalog::TableId;
 use quorate_txn::{Snapshot, Transaction};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -20,12 +20,13 @@ pub struct LockedRows {
 }
 
 impl LockedRows {
-    /// `None` if the cursor locks nothing, or if its own routines may write: their changes leave no row out.
-    pub fn of(cursor: &DeclaredCursor, run: &Run) -> Option<LockedRows> {
-        let snapshot = run.env().snapshot.filter(|_| cursor.locks && !run.program().calls.may_write())?;
+    /// `locked` has the tables whose keys follow the columns of each row, with the width of each key.
+    /// `None` if there are none, or if the query's own routines may write: their changes leave no row out.
+    pub fn of(locked: &[(TableId, usize)], run: &Run) -> Option<LockedRows> {
+        let snapshot = run.env().snapshot.filter(|_| !locked.is_empty() && !run.program().calls.may_write())?;
         let catalog = &run.env().facts.catalog;
-        let (mut keys, mut start) = (Vec::new(), cursor.plan.columns.as_ref()?.len());
-        for (id, width) in &cursor.keys {
+        let (mut keys, mut start) = (Vec::new(), run.program().plan.columns.as_ref()?.len());
+        for (id, width) in locked {
             let table = catalog.table(*id)?;
             for leaf in catalog.leaves_of(table) {
                 if leaf.has_primary_key() == table.has_primary_key() {
@@ -37,7 +38,7 @@ impl LockedRows {
         Some(LockedRows { snapshot, keys })
     }
 
-    /// Whether the transaction has changed one of the stored rows since DECLARE.
+    /// Whether the transaction has changed one of the stored rows since the cursor was opened.
     ///
     /// # Errors
     /// Those of [`Transaction::written_since`].

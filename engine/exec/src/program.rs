@@ -10,8 +10,8 @@ use crate::operator::Suitability;
 use quorate_planner::catalog::VirtualTable;
 use quorate_planner::plan::node::Memoize;
 use quorate_planner::plan::{
-    AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, Node, NodeKind, Plan, PlanBody, Scan, SetOperation,
-    SortKey, TableFunction, Window, actual,
+    AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, LockRows, Node, NodeKind, Plan, PlanBody, RowMark, Scan,
+    SetOperation, SortKey, TableFunction, Window, actual,
 };
 use quorate_txn::{LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
@@ -128,6 +128,8 @@ pub enum Step {
     },
     Window(Window),
     Sort(Vec<SortKey>, Option<Expr>),
+    /// Row locks, with the layout of each leaf of each mark.
+    LockRows(Arc<LockRows>, Vec<Vec<ScanLayout>>),
     /// LIMIT and OFFSET, and the order of WITH TIES.
     Limit(Option<Expr>, Option<Expr>, Vec<SortKey>),
     /// `DISTINCT` or `DISTINCT ON`.
@@ -269,8 +271,8 @@ impl Tree {
     /// Skips decoding the columns of a plain scan that a DELETE does not need. They are most of a wide row.
     fn narrow_for(&mut self, delete: &Delete) {
         let Step::Scan(scan, layout) = &mut self.step else { return };
-        let Scan { table, filter, sort, .. } = scan.as_ref();
-        if delete.returning.is_some() || !delete.rules.referenced_by.is_empty() || !sort.is_empty() {
+        let Scan { table, filter, .. } = scan.as_ref();
+        if delete.returning.is_some() || !delete.rules.referenced_by.is_empty() {
             return;
         }
         let indexed: Vec<_> = table.all_indexes().flat_map(|index| index.used_columns()).collect();
@@ -283,6 +285,7 @@ impl Tree {
     fn lock(&self) -> Option<LockMode> {
         let own = match &self.step {
             Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.map(|lock| lock.mode),
+            Step::LockRows(locking, _) => locking.marks.iter().map(|mark| mark.lock.mode).max(),
             _ => None,
         };
         self.inputs.iter().filter_map(|input| stack::deeper(|| input.lock())).chain(own).max()
@@ -291,7 +294,7 @@ impl Tree {
     fn takes_free_rows(&self) -> bool {
         let own = match &self.step {
             Step::Limit(Some(_), ..) => return false,
-            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock,
+            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.or(scan.lock_above),
             _ => None,
         };
         own.is_some_and(|lock| lock.wait != LockWait::Wait)
@@ -342,6 +345,11 @@ fn step(kind: &NodeKind) -> Result<Step> {
         }
         NodeKind::Window { window, .. } => Step::Window(window.clone()),
         NodeKind::Sort { keys, limit, .. } => Step::Sort(keys.clone(), limit.clone()),
+        NodeKind::LockRows { locking, .. } => {
+            let layouts =
+                |mark: &RowMark| mark.leaves.iter().map(|leaf| ScanLayout::new(&leaf.scan)).collect::<Result<_>>();
+            Step::LockRows(locking.clone(), locking.marks.iter().map(layouts).collect::<Result<_>>()?)
+        }
         NodeKind::Limit { limit, offset, ties, .. } => Step::Limit(limit.clone(), offset.clone(), ties.clone()),
         NodeKind::Distinct { on, .. } => Step::Distinct(on.clone()),
         NodeKind::Append { .. } => Step::Append,

@@ -1,7 +1,9 @@
 //! From a parsed statement to its plan: the binder, then the optimizer.
 
 use crate::binder::{self, BindContext};
+use crate::catalog::TableId;
 use crate::optimizer::{Options, optimize};
+use crate::parser::plpgsql::Purpose;
 use crate::parser::{ExplainOptions, Statement, StatementKind};
 use crate::plan::bound::{Bound, BoundStatement};
 use crate::plan::{DeclaredCursor, OutputColumn, Plan, PlanBody, height};
@@ -131,21 +133,39 @@ pub fn plan_arguments(execute: &Statement, types: &[Type], context: BindContext<
     })
 }
 
-/// Plans a statement of a routine's body. If it only computes one value, also returns the expression of that.
+/// The plan of a statement in a routine's body.
+pub struct RoutinePlan {
+    pub plan: Plan,
+    /// The expression of a statement that only computes one value.
+    pub value: Option<crate::plan::Expr>,
+    /// For a cursor that locks: as [`DeclaredCursor::keys`].
+    pub keys: Vec<(TableId, usize)>,
+}
+
+/// Plans a statement of a routine's body.
 pub fn plan_in_routine<'a>(
     statement: &Statement,
-    purpose: crate::parser::plpgsql::Purpose,
+    purpose: Purpose,
     context: BindContext<'a>,
     variables: &'a binder::Variables<'a>,
     options: Options,
     knowledge: &Knowledge,
-) -> Result<(Plan, Option<crate::plan::Expr>)> {
+) -> Result<RoutinePlan> {
     if let StatementKind::Explain { options: shown, statement } = &statement.kind {
-        let (plan, _) = plan_in_routine(statement, purpose, context, variables, options, knowledge)?;
-        return Ok((explained(plan, *shown), None));
+        let plan = plan_in_routine(statement, purpose, context, variables, options, knowledge)?.plan;
+        return Ok(RoutinePlan { plan: explained(plan, *shown), value: None, keys: Vec::new() });
     }
     metered(statement, context, || {
-        let (bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
-        Ok((optimized(bound, statement.room.max(context.catalog.room()), options, &[], knowledge)?, value))
+        let (mut bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
+        let mut keys = Vec::new();
+        if let (Purpose::Cursor, Bound::Query(query)) = (purpose, &mut bound.bound) {
+            let width = query.columns.len();
+            match binder::add_keys(query) {
+                (added, true) => keys = added,
+                (_, false) => query.columns.truncate(width),
+            }
+        }
+        let plan = optimized(bound, statement.room.max(context.catalog.room()), options, &[], knowledge)?;
+        Ok(RoutinePlan { plan, value, keys })
     })
 }

@@ -3,6 +3,7 @@
 //! | file | what it checks |
 //! |---|---|
 //! | `locks.rs` | advisory and table locks |
+//! | `locked_rows.rs` | which rows a statement locks |
 //! | `rows.rs` | row locks, upserts, foreign keys and exclusion constraints beside other writers |
 //! | `schema_changes.rs` | changes of the catalog beside writers, and beside each other |
 //! | `nodes.rs` | that rights and sequences reach other nodes, and statements with few requests |
@@ -10,6 +11,7 @@
 //! | `vectors.rs` | the worker and the searches of a vector index |
 //! | `vector_writers.rs` | the notes of its writers |
 
+mod locked_rows;
 mod locks;
 mod nodes;
 mod rows;

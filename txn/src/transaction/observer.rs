@@ -69,7 +69,7 @@ pub enum End {
 /// The observations of a transaction so far.
 pub(super) struct Watch {
     observer: Arc<dyn Observer>,
-    seen: Observed,
+    pub(super) seen: Observed,
 }
 
 impl std::fmt::Debug for Watch {

@@ -5,6 +5,7 @@
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
 //!   joins      join/ (nested loop, hash, lookup)
 //!   whole      sort.rs, aggregate/, set.rs (distinct, append, set operations), window/
+//!   locks      lock.rs (row locks that the scans cannot take)
 //!   subquery   apply.rs (in expressions), collect.rs (init plans), probe.rs (relations cached by key)
 //!   batches    subquery.rs and batching.rs (shared reads of correlated subqueries and LATERAL)
 //!   caches     memoize.rs (their rows by distinct outer values, or for all of them in one pass)
@@ -21,6 +22,7 @@ mod collect;
 pub(super) mod column;
 mod join;
 mod leaf;
+mod lock;
 mod memoize;
 mod probe;
 mod project_set;
@@ -79,6 +81,7 @@ enum State {
     Rowwise(Box<rowwise::Rowwise>),
     ProjectSet(Box<project_set::ProjectSet>),
     Gate(Box<rowwise::Gate>),
+    Lock(Box<lock::LockOperator>),
     Limit(Box<rowwise::Limit>),
     NestedLoop(Box<join::NestedLoop>),
     HashJoin(Box<join::hash::HashJoin>),
@@ -160,6 +163,7 @@ impl Operator {
             State::Rowwise(operator) => boxed(|| operator.next(context)),
             State::ProjectSet(operator) => boxed(|| operator.next(context)),
             State::Gate(operator) => boxed(|| operator.next(context)),
+            State::Lock(operator) => boxed(|| operator.next(context)),
             State::Limit(operator) => boxed(|| operator.next(context)),
             State::NestedLoop(operator) => boxed(|| operator.next(context)),
             State::HashJoin(operator) => boxed(|| operator.next(context)),
@@ -204,6 +208,7 @@ impl Operator {
             State::Columns(operator) => operator.expect(rows),
             State::Scan(scan) => scan.expect(rows),
             State::Rowwise(operator) => operator.expect(rows),
+            State::Lock(operator) => operator.expect(rows),
             State::Gate(gate) => gate.expect(rows),
             State::NestedLoop(join) => join.expect(rows),
             State::HashJoin(join) => join.expect(rows),
@@ -251,6 +256,7 @@ impl State {
             Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(own))),
             Step::Gate(_) => State::Gate(Box::new(rowwise::Gate::new(own))),
             Step::ProjectSet(_) => State::ProjectSet(Box::new(project_set::ProjectSet::new(own))),
+            Step::LockRows(..) => State::Lock(Box::new(lock::LockOperator::new(own))),
             Step::Limit(..) => State::Limit(Box::new(rowwise::Limit::new(own))),
             Step::NestedLoop { .. } => State::NestedLoop(Box::new(join::NestedLoop::new(own))),
             Step::HashJoin { .. } => State::HashJoin(Box::new(join::hash::HashJoin::new(own))),

@@ -193,7 +193,7 @@ impl Subquery {
 }
 
 /// Whether an abandoned run has no side effects.
-fn is_repeatable(tree: &Tree) -> bool {
+pub(super) fn is_repeatable(tree: &Tree) -> bool {
     let mut exprs: Vec<&Expr> = Vec::new();
     match &tree.step {
         // A search of a vector index does its own reads, and would do them again in each round.

@@ -49,12 +49,15 @@ impl SessionState {
 }
 
 impl Machine<'_, '_> {
+    pub(super) fn may_end_transaction(&self) -> bool {
+        let routine = &self.instance.call.routine;
+        let is_free = routine.is_called_alone() && !routine.is_definer && routine.settings.is_empty();
+        is_free && self.env.nesting.depth <= 1 && self.env.facts.state.routines.progress().is_alone
+    }
+
     /// Runs a COMMIT or ROLLBACK step, which suspends the call.
     pub(super) async fn end_transaction(&mut self, commits: bool) -> Result<()> {
-        let (routine, state) = (&self.instance.call.routine, self.env.facts.state.clone());
-        let is_free = routine.is_called_alone() && !routine.is_definer && routine.settings.is_empty();
-        let is_alone = state.routines.progress().is_alone;
-        if !is_free || !is_alone || self.env.nesting.depth > 1 {
+        if !self.may_end_transaction() {
             let hint =
                 "Only a procedure or DO that the client calls outside of a transaction block can end transactions.";
             return Err(Error::new(SqlState::INVALID_TRANSACTION_TERMINATION, "invalid transaction termination")
@@ -65,6 +68,7 @@ impl Machine<'_, '_> {
                 format!("cannot {} while a subtransaction is active", if commits { "commit" } else { "roll back" });
             return Err(Error::new(SqlState::INVALID_TRANSACTION_TERMINATION, message));
         }
+        self.hold_loops()?;
         if let Some(start) = self.frame.start.take().filter(|_| !commits) {
             self.roll_back(*start).await?;
         }

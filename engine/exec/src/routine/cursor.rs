@@ -3,12 +3,14 @@
 
 use super::assign::fields_of;
 use super::machine::Machine;
+use super::portal::Portal;
 use crate::Row;
-use crate::memory::{LISTED, MemoryCharge};
+use crate::memory::LISTED;
 use crate::session_call::SessionState;
 use quorate_planner::parser::Direction;
 use quorate_planner::parser::plpgsql::{Source, SqlId, Target};
 use quorate_planner::plan::OutputColumn;
+use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::collections::BTreeMap;
@@ -26,11 +28,9 @@ pub(crate) struct Cursors {
 
 struct Cursor {
     number: u64,
-    ty: Type,
-    rows: Vec<Row>,
+    portal: Portal,
     /// The number of the current row: 0 before the first, and the row count plus one after the last.
     position: i64,
-    _memory: MemoryCharge,
 }
 
 impl Cursors {
@@ -47,23 +47,29 @@ impl Cursors {
 
 impl Cursor {
     /// Moves; returns the number of rows that it has passed or landed on.
-    fn go(&mut self, direction: Direction) -> u64 {
-        let (before, count) = (self.position, self.rows.len() as i64);
+    fn go(&mut self, direction: Direction, txn: Option<&Transaction>) -> Result<u64> {
+        let furthest = match direction {
+            Direction::Rows(rows) | Direction::Relative(rows) => self.position.saturating_add(rows).max(0),
+            Direction::Absolute(row) if row < 0 => i64::MAX,
+            Direction::Absolute(row) => row,
+        };
+        self.portal.fetch_up_to(usize::try_from(furthest).unwrap_or(usize::MAX), txn)?;
+        let (before, count) = (self.position, self.portal.rows.len() as i64);
         self.position = match direction {
             Direction::Rows(rows) | Direction::Relative(rows) => before.saturating_add(rows),
             Direction::Absolute(row) if row < 0 => row + count + 1,
             Direction::Absolute(row) => row,
         }
         .clamp(0, count + 1);
-        match direction {
+        Ok(match direction {
             Direction::Rows(rows) if rows > 0 => (self.position.min(count) - before).max(0) as u64,
             Direction::Rows(rows) if rows < 0 => (before - self.position.max(1)).max(0) as u64,
             _ => u64::from(self.current().is_some()),
-        }
+        })
     }
 
     fn current(&self) -> Option<&Row> {
-        self.rows.get(usize::try_from(self.position - 1).ok()?)
+        self.portal.rows.get(usize::try_from(self.position - 1).ok()?)
     }
 }
 
@@ -71,21 +77,21 @@ impl SessionState {
     /// The columns of a cursor that a routine has opened.
     pub fn cursor_columns(&self, name: &str) -> Option<Vec<OutputColumn>> {
         let column = |(name, ty): &(String, Type)| OutputColumn { name: name.clone(), ty: ty.clone(), origin: None };
-        self.routines.cursors().open.get(name).map(|cursor| fields_of(&cursor.ty).iter().map(column).collect())
+        self.routines.cursors().open.get(name).map(|cursor| fields_of(&cursor.portal.ty).iter().map(column).collect())
     }
 
     /// The client's FETCH from such a cursor.
-    pub fn fetch(&self, name: &str, direction: Direction) -> Option<Vec<Row>> {
+    pub fn fetch(&self, name: &str, direction: Direction, txn: Option<&Transaction>) -> Result<Option<Vec<Row>>> {
         let mut cursors = self.routines.cursors();
-        let cursor = cursors.open.get_mut(name)?;
-        let (before, count) = (cursor.position as usize, cursor.go(direction) as usize);
-        Some(match direction {
-            Direction::Rows(rows) if rows > 0 => cursor.rows.iter().skip(before).take(count).cloned().collect(),
+        let Some(cursor) = cursors.open.get_mut(name) else { return Ok(None) };
+        let (before, count) = (cursor.position as usize, cursor.go(direction, txn)? as usize);
+        Ok(Some(match direction {
+            Direction::Rows(rows) if rows > 0 => cursor.portal.rows.iter().skip(before).take(count).cloned().collect(),
             Direction::Rows(rows) if rows < 0 => {
-                cursor.rows[..before.saturating_sub(1)].iter().rev().take(count).cloned().collect()
+                cursor.portal.rows[..before.saturating_sub(1)].iter().rev().take(count).cloned().collect()
             }
             _ => cursor.current().cloned().into_iter().collect(),
-        })
+        }))
     }
 
     /// The client's CLOSE of such a cursor, or of all. Returns whether there was any.
@@ -115,7 +121,7 @@ impl Machine<'_, '_> {
                 format!("variable \"{}\" must be of type cursor or refcursor", self.instance.code.variables[slot].name);
             return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
         }
-        let (ty, mut done) = self.all_rows(source).await?;
+        let mut portal = self.all_rows(source).await?;
         let state = self.env.facts.state.clone();
         let mut cursors = state.routines.cursors();
         let number = cursors.opened + 1;
@@ -123,10 +129,10 @@ impl Machine<'_, '_> {
         if cursors.open.contains_key(&name) {
             return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already in use")));
         }
-        done.memory.grow(CURSOR_BYTES + name.len() + fields_of(&ty).len() * LISTED)?;
+        portal.memory.grow(CURSOR_BYTES + name.len() + fields_of(&portal.ty).len() * LISTED)?;
         self.set(slot, Value::text(name.as_str()))?;
         cursors.opened = number;
-        cursors.open.insert(name, Cursor { number, ty, rows: done.rows, position: 0, _memory: done.memory });
+        cursors.open.insert(name, Cursor { number, portal, position: 0 });
         Ok(())
     }
 
@@ -148,7 +154,7 @@ impl Machine<'_, '_> {
         let (passed, row, ty) = {
             let mut cursors = state.routines.cursors();
             let cursor = cursors.open.get_mut(&name).ok_or_else(|| unknown(&name))?;
-            (cursor.go(direction), cursor.current().cloned(), cursor.ty.clone())
+            (cursor.go(direction, self.host.txn.as_deref())?, cursor.current().cloned(), cursor.portal.ty.clone())
         };
         self.frame.row_count = passed;
         self.set_found(passed > 0);

@@ -1,13 +1,16 @@
-//! FOR and FOREACH. A loop over a query has all its rows before the first round, so its body cannot disturb them.
+//! FOR and FOREACH. A loop over a query has all its rows before the first round (`portal.rs`).
 
 use super::assign::{is_row, row_type_of};
 use super::machine::Machine;
-use super::statement::Done;
+use super::portal::Portal;
 use crate::memory::hold::Hold;
 use quorate_planner::parser::plpgsql::{Iteration, SqlId, Target};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
+
+/// The rows that PostgreSQL fetches for a loop over a query, at first and later. The loop sees them even if it changes them.
+const PREFETCHED: [usize; 2] = [10, 50];
 
 /// A running loop.
 #[derive(Clone)]
@@ -26,8 +29,9 @@ enum Items {
         step: i64,
     },
     Rows {
-        done: Arc<Done>,
-        ty: Type,
+        /// Shared only after a COMMIT or ROLLBACK, when all rows are fetched.
+        portal: Arc<Portal>,
+        prefetches: bool,
     },
     /// `slice` is the number of dimensions of each item.
     Elements {
@@ -52,9 +56,9 @@ impl Machine<'_, '_> {
                 }
                 Items::Range { next, last, step: if *reverse { -step } else { step } }
             }
-            Iteration::Rows(source) => {
-                let (ty, done) = self.all_rows(source).await?;
-                Items::Rows { done: Arc::new(done), ty }
+            Iteration::Rows(source) | Iteration::Cursor(source) => {
+                let prefetches = matches!(iteration, Iteration::Rows(_)) && !self.may_end_transaction();
+                Items::Rows { portal: Arc::new(self.all_rows(source).await?), prefetches }
             }
             Iteration::Elements(array, slice) => {
                 let (value, ty) = self.value(*array).await?;
@@ -90,8 +94,14 @@ impl Machine<'_, '_> {
         let round = *rounds;
         match items {
             Items::Range { .. } => return Ok(self.next_number(number, targets) == Some(true)),
-            Items::Rows { done, ty } => {
-                let (row, ty) = (done.rows.get(round).cloned(), ty.clone());
+            Items::Rows { portal, prefetches } => {
+                if portal.lacks(round)
+                    && let Some(portal) = Arc::get_mut(portal)
+                {
+                    let more = if *prefetches { PREFETCHED[round.min(1)] } else { 1 };
+                    portal.fetch_up_to(round + more, self.host.txn.as_deref())?;
+                }
+                let (row, ty) = (portal.rows.get(round).cloned(), portal.ty.clone());
                 let goes_on = row.is_some();
                 *rounds += usize::from(goes_on);
                 // Without any row the targets become NULL; after the last they keep it.
@@ -121,6 +131,18 @@ impl Machine<'_, '_> {
                 self.store_row(targets, row, &row_type_of(&value, ty))
             }
         }
+    }
+
+    /// Fetches the remaining rows of the running loops, which outlive their transaction.
+    pub(super) fn hold_loops(&mut self) -> Result<()> {
+        for running in self.frame.loops.iter_mut().flatten() {
+            if let Items::Rows { portal, .. } = &mut running.items
+                && let Some(portal) = Arc::get_mut(portal)
+            {
+                portal.fetch_up_to(usize::MAX, self.host.txn.as_deref())?;
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn end_loop(&mut self, number: usize) {

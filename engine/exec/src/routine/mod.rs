@@ -6,7 +6,7 @@
 //!   statement   a statement inside another                assign, query, loops, report, cursor   the kinds of steps
 //!   commit      COMMIT and ROLLBACK in a procedure        integer     the fast path of loops
 //!   variables   their values and memory                   array_edit  assignments that change an array in place
-//!   check       the checks of a body at CREATE
+//!   check       the checks of a body at CREATE            portal      the rows of a cursor or loop
 //! ```
 //! A call gets an `Env` of its own, whose parameters are its variables. An expression without subqueries is evaluated over
 //! these directly; any other SQL is a `Run`. The role that code runs as, and the state shared with the caller, are in
@@ -27,6 +27,7 @@ mod integer;
 mod invocation;
 mod loops;
 mod machine;
+mod portal;
 mod query;
 mod report;
 mod statement;

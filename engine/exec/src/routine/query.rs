@@ -3,6 +3,7 @@
 use super::assign::{fields_of, is_row};
 use super::check::check_result;
 use super::machine::Machine;
+use super::portal::Portal;
 use super::statement::{self, Done, Planned, Work};
 use crate::Row;
 use crate::eval::kept::Kept;
@@ -136,7 +137,7 @@ impl Machine<'_, '_> {
         let sql = &self.instance.code.sql[id];
         match sql.purpose {
             _ if self.instance.call.routine.language == Language::Sql => error,
-            Purpose::Statement => error.with_context(format!("SQL statement \"{}\"", sql.text)),
+            Purpose::Statement | Purpose::Cursor => error.with_context(format!("SQL statement \"{}\"", sql.text)),
             _ => error.with_context(format!("SQL expression \"{}\"", sql.text.trim_start_matches("SELECT "))),
         }
     }
@@ -154,7 +155,12 @@ impl Machine<'_, '_> {
     }
 
     /// Runs a statement, or the statements of an EXECUTE. Keeps as many rows of the last one as `most` asks for.
-    pub(super) async fn query(&mut self, source: &Source, most: fn(&Planned) -> usize) -> Result<(Arc<Planned>, Done)> {
+    pub(super) async fn query(
+        &mut self,
+        source: &Source,
+        purpose: Purpose,
+        most: fn(&Planned) -> usize,
+    ) -> Result<(Arc<Planned>, Done)> {
         self.may_go_on()?;
         match source {
             Source::Static(id) => {
@@ -163,7 +169,7 @@ impl Machine<'_, '_> {
                 let done = self.execute(&planned, params, most(&planned)).await;
                 Ok((planned, done.map_err(|error| self.in_sql(error, *id))?))
             }
-            Source::Dynamic(text, using) => boxed(|| self.dynamic(*text, using, most)).await,
+            Source::Dynamic(text, using) => boxed(|| self.dynamic(*text, using, purpose, most)).await,
         }
     }
 
@@ -171,6 +177,7 @@ impl Machine<'_, '_> {
         &mut self,
         text: SqlId,
         using: &[SqlId],
+        purpose: Purpose,
         most: fn(&Planned) -> usize,
     ) -> Result<(Arc<Planned>, Done)> {
         let text = self.value_as(text, &Type::Text).await?;
@@ -197,7 +204,7 @@ impl Machine<'_, '_> {
         loop {
             let planned = {
                 let variables = Variables::new(&code, None, &instance.call.tables);
-                statement::plan(self.env, &next, (text, Purpose::Statement), &variables, &types).map_err(in_text)?
+                statement::plan(self.env, &next, (text, purpose), &variables, &types).map_err(in_text)?
             };
             let done = self.execute(&planned, values.clone(), most(&planned)).await.map_err(in_text)?;
             match statements.next() {
@@ -207,12 +214,12 @@ impl Machine<'_, '_> {
         }
     }
 
-    /// All rows of a statement, with their type.
-    pub(super) async fn all_rows(&mut self, source: &Source) -> Result<(Type, Done)> {
-        let (planned, done) = self.query(source, |_| usize::MAX).await?;
+    /// All rows of the statement of a cursor or loop.
+    pub(super) async fn all_rows(&mut self, source: &Source) -> Result<Portal> {
+        let (planned, done) = self.query(source, Purpose::Cursor, |_| usize::MAX).await?;
         let no_rows =
             || Error::new(SqlState::INVALID_CURSOR_DEFINITION, "cannot open a statement without rows as cursor");
-        Ok((planned.row.clone().ok_or_else(no_rows)?, done))
+        Ok(Portal::new(planned.row.clone().ok_or_else(no_rows)?, done))
     }
 
     /// The step of a statement; the result of the routine, if that is its rows.
@@ -224,7 +231,7 @@ impl Machine<'_, '_> {
             Usage::Result if self.instance.call.routine.returns_set => |_| usize::MAX,
             Usage::Into { .. } | Usage::Outputs(_) | Usage::Result => |_| 1,
         };
-        let (planned, mut done) = self.query(source, most).await?;
+        let (planned, mut done) = self.query(source, Purpose::Statement, most).await?;
         let (is_static, tag) = (matches!(source, Source::Static(_)), counted_tag(&planned));
         self.frame.row_count =
             if tag.is_some() || planned.row.is_none() && planned.changes().is_some() { done.count } else { 0 };

@@ -8,6 +8,7 @@ use crate::catalog::{closed_table, gates, lock_tables, relied_ids, relied_spans}
 use crate::ddl::{DdlContext, run_ddl};
 use crate::dml::Deferred;
 use crate::eval::{Calls, Env, nesting};
+use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
 use crate::notify::Listen;
 use crate::program::Program;
@@ -68,6 +69,8 @@ pub(super) struct Compiled {
     /// The command as errors name it, if only a volatile routine may run it.
     changes: Option<&'static str>,
     has_tables: bool,
+    /// See [`compile::RoutinePlan::keys`].
+    keys: Vec<(TableId, usize)>,
 }
 
 impl Drop for Planned {
@@ -83,6 +86,8 @@ pub(super) struct Done {
     pub rows: Vec<Row>,
     pub count: u64,
     pub memory: MemoryCharge,
+    /// For the query of a cursor that locks.
+    pub locked: Option<Box<LockedRows>>,
 }
 
 /// Plans a statement for variables of these types, and checks the rights that it needs.
@@ -111,13 +116,14 @@ pub(super) fn plan(
         let (context, options) =
             (BindContext { sql, parameters: &parameters, ..context }, env.settings.derived().planning);
         let knowledge = Evaluator::beside(env).into_knowledge();
-        let (plan, value) = compile::plan_in_routine(statement, purpose, context, variables, options, &knowledge)?;
+        let compile::RoutinePlan { plan, value, keys } =
+            compile::plan_in_routine(statement, purpose, context, variables, options, &knowledge)?;
         env.facts.state.statistics.node.note_plan(&plan.choices, env.settings.derived().refreshes_statistics);
         env.facts.permit(&plan.needs)?;
         if env.settings.derived().refuses_policies {
             plan.needs.refuse_policies(&env.facts.catalog)?;
         }
-        Ok((Work::Program(compiled(plan)?), value))
+        Ok((Work::Program(compiled(plan, keys)?), value))
     })?;
     let plan = if let Work::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
     let row = plan.and_then(|plan| plan.columns.as_ref()).map(|columns| {
@@ -165,7 +171,7 @@ fn only_alone(what: &str) -> Error {
     Error::unsupported(format!("{what} cannot be executed from a function"), "Send it by itself.")
 }
 
-fn compiled(plan: Plan) -> Result<Compiled> {
+fn compiled(plan: Plan, keys: Vec<(TableId, usize)>) -> Result<Compiled> {
     if matches!(&plan.body, PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::DropDatabase { .. } | Ddl::CreateDatabase { .. }))
     {
         return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, only_alone(plan.tag).message().to_owned()));
@@ -185,7 +191,7 @@ fn compiled(plan: Plan) -> Result<Compiled> {
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
         _ => Some(program.plan.tag),
     };
-    Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables })
+    Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables, keys })
 }
 
 impl Planned {
@@ -234,7 +240,8 @@ pub(super) async fn run(
     params: Vec<Value>,
     most: usize,
 ) -> Result<Done> {
-    let mut done = Done { rows: Vec::new(), count: 0, memory: env.facts.memory.reserve("the rows of a routine") };
+    let mut done =
+        Done { rows: Vec::new(), count: 0, locked: None, memory: env.facts.memory.reserve("the rows of a routine") };
     let compiled = match &planned.work {
         Work::Program(compiled) => compiled,
         other => return boxed(|| run_unplanned(host, env, other)).await.map(|()| done),
@@ -272,6 +279,9 @@ pub(super) async fn run(
     };
     env.exchange(run.env_mut());
     result?;
+    if !compiled.keys.is_empty() {
+        done.locked = LockedRows::of(&compiled.keys, &run).map(Box::new);
+    }
     nesting::follow(env).map(|()| done)
 }
 

@@ -190,6 +190,7 @@ impl Binder<'_> {
             Rel::Filter { input, .. }
             | Rel::Extend { input, .. }
             | Rel::ExtendSet { input, .. }
+            | Rel::Lock { input, .. }
             | Rel::Sort { input, .. }
             | Rel::Limit { input, .. } => self.need_locked(input),
             Rel::Join { left, right, .. } => {

@@ -148,6 +148,8 @@ struct Binder<'a> {
     changes: dml::changes::Changes,
     /// Columns that JOIN ... USING computes, with their values.
     merged: BTreeMap<ColId, Expr>,
+    /// The alias and the columns of each subquery in FROM, inner ones first, for FOR UPDATE OF.
+    from_subqueries: Vec<(String, std::ops::Range<ColId>)>,
     /// The markers of optional sides of joins that no expression has read so far.
     unread_markers: RefCell<std::collections::BTreeSet<ColId>>,
     next_col: ColId,
@@ -200,6 +202,7 @@ impl<'a> Binder<'a> {
             named_early: None,
             merged: BTreeMap::new(),
             changes: dml::changes::Changes::default(),
+            from_subqueries: Vec::new(),
             unread_markers: RefCell::default(),
             next_col: 0,
             facts: BTreeMap::new(),

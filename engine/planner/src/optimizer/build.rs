@@ -12,7 +12,7 @@ use super::Options;
 use super::estimate::Estimator;
 use super::rewrite::conjuncts_of;
 use super::scan::access::{self, Order};
-use super::scan::{locking_scan, relaid};
+use super::scan::relaid;
 use crate::plan::choices::{Rule, RuleSet};
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, columns_of};
@@ -261,6 +261,7 @@ impl Planner {
                 self.aggregate(*input, groups, sets, aggregates, conjuncts, want)
             }
             Rel::Window { input, window, columns } => self.window(*input, window, columns, conjuncts, want),
+            Rel::Lock { input, condition } => self.lock(*input, condition, conjuncts, want),
             Rel::Sort { input, keys } => self.sort(*input, keys, conjuncts, want),
             Rel::Limit { input, limit, offset, ties } => self.limit(*input, limit, offset, ties, conjuncts, want),
             Rel::Distinct { input, columns, on } => self.distinct(*input, columns, on, conjuncts, want),
@@ -437,12 +438,6 @@ impl Planner {
         let mut slotted = Vec::with_capacity(lifted.len());
         for key in lifted {
             slotted.push(SortKey { expr: self.slots(key.expr, &built.layout)?, ..key });
-        }
-        if limit.is_some()
-            && let Some((scan, keys)) = locking_scan(&mut built.node, slotted.clone())
-        {
-            scan.sort = keys;
-            return Ok(Built { order: order.unwrap_or_default(), ..built });
         }
         let types = built.node.types.clone();
         let rows = built.node.rows;

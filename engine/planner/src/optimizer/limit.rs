@@ -5,7 +5,7 @@
 //! A limit without numbers is a fence: the rows below are made as if they were asked for alone.
 
 use super::build::{Built, Planner, Want, nothing};
-use super::scan::{access, locking_scan};
+use super::scan::access;
 use crate::plan::choices::Rule;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, IndexSpan, JoinKind, Node, NodeKind, Operator, Scan, SortKey};
@@ -59,11 +59,6 @@ impl Planner {
         let mut slotted = Vec::with_capacity(ties.len());
         for key in ties {
             slotted.push(SortKey { expr: self.slots(key.expr, &built.layout)?, ..key });
-        }
-        if let Some((scan, _)) = locking_scan(&mut built.node, Vec::new())
-            && scan.limit.is_none()
-        {
-            scan.first = below.limit;
         }
         // A point read that is limited to one row or more needs no limit.
         if let NodeKind::Scan(scan) = &built.node.kind
@@ -138,9 +133,7 @@ pub(super) fn first_rows(mut built: Built, want: &Want, rows: Option<f64>) -> Bu
     let rows = rows.filter(|_| is_first).map_or(built.node.rows, |rows| rows.min(built.node.rows));
     let is_cut = matches!(&built.node.kind, NodeKind::Sort { limit: Some(_), .. } | NodeKind::Limit { .. })
         || matches!(&built.node.kind, NodeKind::Scan(scan) if scan.is_point);
-    // Which rows a locking scan returns is known only above it.
-    let (Some(limit), true) = (&want.limit, is_first && !is_cut && locking_scan(&mut built.node, Vec::new()).is_none())
-    else {
+    let (Some(limit), true) = (&want.limit, is_first && !is_cut) else {
         built.node.rows = rows;
         return built;
     };

@@ -11,6 +11,7 @@
 //!             aggregate    groups (extremes: MIN and MAX)             set        DISTINCT and set operations
 //!             limit        how many rows are needed at all            extend     computed columns
 //!             window       window functions                           parts      WITH queries that change rows
+//!             lock         row locks: in scans, or above them
 //!        ─► constants expressions that read no row are computed once
 //!        ─► Node      columns become slots, unused ones are gone
 //! ```
@@ -35,6 +36,7 @@ mod extremes;
 mod fold;
 mod join;
 mod limit;
+mod lock;
 mod parts;
 mod recursion;
 mod rewrite;

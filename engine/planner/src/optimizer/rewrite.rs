@@ -4,7 +4,6 @@
 //! * A condition `EXISTS (...)` or `x IN (SELECT ...)` becomes a semi join, `NOT EXISTS` an anti join, when the
 //!   subquery's references to the outside are conditions of its own WHERE. So does `NOT IN`, if neither side has NULLs.
 //!   A volatile expression that belongs to each outer row keeps the subquery as it is.
-//! * Under SKIP LOCKED, `x IN (SELECT ...)` becomes a test of an array instead, which the scan makes before it locks a row.
 //! * LEFT JOIN becomes INNER where a condition above fails for rows without partner.
 
 use super::build::Planner;
@@ -15,7 +14,6 @@ use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, JoinKind, Operator};
-use quorate_base::LockWait;
 use quorate_types::Type;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -57,9 +55,6 @@ impl Planner {
                 let input = self.rewritten(*input);
                 let mut predicate = self.rewritten_expr(predicate);
                 fold_condition(&mut predicate);
-                if has_subquery(&predicate) && skips_locked(&input) {
-                    predicate.transform(&mut as_array_test);
-                }
                 return match self.options.optimizer {
                     true => {
                         let predicate = self.with_derived(predicate);
@@ -88,7 +83,7 @@ impl Planner {
                 self.replace(input);
                 limit.iter_mut().chain(offset).for_each(|count| self.replace_expr(count));
             }
-            Rel::Distinct { input, .. } | Rel::Window { input, .. } => self.replace(input),
+            Rel::Distinct { input, .. } | Rel::Lock { input, .. } | Rel::Window { input, .. } => self.replace(input),
             Rel::Function { args, .. } => args.iter_mut().for_each(|arg| self.replace_expr(arg)),
             Rel::Sort { input, keys } => {
                 self.replace(input);
@@ -292,29 +287,6 @@ fn count_ctes(rel: &Rel, uses: &mut [usize]) {
     });
 }
 
-fn skips_locked(rel: &Rel) -> bool {
-    let mut found = false;
-    rel.walk(&mut |rel| {
-        found |= matches!(rel, Rel::Table { lock: Some(lock), .. } if lock.wait == LockWait::SkipLocked)
-    });
-    found
-}
-
-/// Turns `x IN (query)` and `x NOT IN (query)` into tests of `ARRAY(query)`, if the query is the same for all rows.
-fn as_array_test(expr: &mut Expr) {
-    let Expr::Subquery(subquery) = expr else { return };
-    let Subquery { kind: SubqueryKind::Quantified { left, op, all }, query, ty: _ } = &**subquery else { return };
-    let ([left], [col], (CompareOp::Eq, false) | (CompareOp::Ne, true)) = (&left[..], &query.columns[..], (*op, *all))
-    else {
-        return;
-    };
-    if col.ty.element().is_none() && !col.ty.is_row() && query.free().is_empty() {
-        let array = Subquery { kind: SubqueryKind::Array, query: query.clone(), ty: Type::array_of(col.ty.clone()) };
-        let (left, array) = (Box::new(left.clone()), Box::new(Expr::Subquery(Box::new(array))));
-        *expr = Expr::Quantified { op: *op, left, array, all: *all };
-    }
-}
-
 /// Whether it is NOT IN over the rows of `input`, with no NULL on either side.
 fn is_plain_not_in(subquery: &Subquery, input: &Rel) -> bool {
     let SubqueryKind::Quantified { left, op: CompareOp::Ne, all: true } = &subquery.kind else { return false };
@@ -342,7 +314,9 @@ fn is_never_null(expr: &Expr, rel: &Rel) -> bool {
             columns.iter().find(|(col, _)| col.id == id).map_or(expr, |(_, definition)| definition),
             input,
         ),
-        Rel::Sort { input, .. } | Rel::Limit { input, .. } | Rel::Distinct { input, .. } => is_never_null(expr, input),
+        Rel::Sort { input, .. } | Rel::Lock { input, .. } | Rel::Limit { input, .. } | Rel::Distinct { input, .. } => {
+            is_never_null(expr, input)
+        }
         Rel::Join { left, right, kind, .. } => {
             !matches!(kind, JoinKind::Right | JoinKind::Full) && is_never_null(expr, left)
                 || matches!(kind, JoinKind::Inner | JoinKind::Right) && is_never_null(expr, right)

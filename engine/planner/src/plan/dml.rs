@@ -125,7 +125,7 @@ pub struct TableCheck {
 #[derive(Clone, Debug)]
 pub struct Merge {
     pub table: Arc<Table>,
-    /// The old row, locked, or NULLs; then the index of the action in `actions`, or NULL for none; then new values.
+    /// The old row, locked if it changes, or NULLs; then the index of the action in `actions`, or NULL for none; then new values.
     pub source: Node,
     pub actions: Vec<MergeAction>,
     pub rules: Arc<WriteRules>,

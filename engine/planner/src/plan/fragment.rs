@@ -233,7 +233,7 @@ impl Scan {
             && !self.is_point
             && !of_keys
             && !self.reverse
-            && self.sort.is_empty()
+            && !self.skips_locked()
             && (is_primary || !self.fetch)
     }
 

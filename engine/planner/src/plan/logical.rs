@@ -45,7 +45,7 @@ pub enum Rel {
         columns: Vec<Col>,
         /// The name by which the query calls it.
         alias: String,
-        /// FOR UPDATE and the like.
+        /// FOR UPDATE and the like; the nearest [`Rel::Lock`] above takes it.
         lock: Option<Lock>,
         /// With row security: the view that names it. Scans for different views are not equal, since their policies may differ.
         view: Option<TableId>,
@@ -145,6 +145,12 @@ pub enum Rel {
         input: Box<Rel>,
         /// The sort keys.
         keys: Vec<SortKey>,
+    },
+    /// Locks the rows of the marked tables below that each row was made of.
+    Lock {
+        input: Box<Rel>,
+        /// Rows for which it is not true pass without a lock.
+        condition: Option<Expr>,
     },
     /// At most `limit` rows after skipping `offset`.
     Limit {
@@ -254,6 +260,7 @@ impl Rel {
             Rel::Filter { predicate, .. } => visit(predicate),
             Rel::Extend { columns, .. } => columns.iter().for_each(|(_, expr)| visit(expr)),
             Rel::ExtendSet { functions, .. } => functions.iter().flat_map(|(_, _, args)| args).for_each(visit),
+            Rel::Lock { condition, .. } => condition.iter().for_each(visit),
             Rel::Join { on, .. } => visit(on),
             Rel::Window { window, .. } => window.exprs().into_iter().for_each(visit),
             Rel::Aggregate { groups, aggregates, .. } => {
@@ -282,6 +289,7 @@ impl Rel {
             | Rel::ExtendSet { input, .. }
             | Rel::Aggregate { input, .. }
             | Rel::Window { input, .. }
+            | Rel::Lock { input, .. }
             | Rel::Sort { input, .. }
             | Rel::Limit { input, .. }
             | Rel::Distinct { input, .. } => visit(input),
@@ -322,7 +330,12 @@ impl Rel {
                 groups.iter().for_each(|(col, _)| visit(col));
                 aggregates.iter().for_each(|(col, _)| visit(col));
             }
-            Rel::Filter { .. } | Rel::Join { .. } | Rel::Sort { .. } | Rel::Limit { .. } | Rel::Distinct { .. } => {}
+            Rel::Filter { .. }
+            | Rel::Join { .. }
+            | Rel::Lock { .. }
+            | Rel::Sort { .. }
+            | Rel::Limit { .. }
+            | Rel::Distinct { .. } => {}
         }
     }
 
@@ -352,7 +365,7 @@ impl Rel {
             Rel::SetOp { left, right, columns, .. } => {
                 left.columns.iter_mut().chain(&mut right.columns).chain(columns).for_each(col);
             }
-            Rel::Filter { .. } | Rel::Join { .. } | Rel::Sort { .. } | Rel::Limit { .. } => {}
+            Rel::Filter { .. } | Rel::Join { .. } | Rel::Lock { .. } | Rel::Sort { .. } | Rel::Limit { .. } => {}
         }
         let (inputs, exprs) = super::walk::parts_mut(self);
         descend(|| inputs.into_iter().for_each(|input| input.renumber(new)));

@@ -14,7 +14,7 @@
 //!
 //! ```text
 //!   before the optimizer   bound.rs, logical.rs, walk.rs, height.rs (the stack that a plan needs)
-//!   operators              node.rs, visit.rs, window.rs, set_function.rs, search.rs, fragment.rs (for leaseholders)
+//!   operators              node.rs, visit.rs, lock.rs, window.rs, set_function.rs, search.rs, fragment.rs (for leaseholders)
 //!   expressions            expr.rs, operator.rs, function.rs, collation.rs, copy.rs (the memory of copies)
 //!   their properties       equality.rs, implication.rs, safety.rs, volatility.rs
 //!   changes                dml.rs, rules.rs, partition.rs, ddl.rs, domain.rs, routine.rs
@@ -41,6 +41,7 @@ pub mod fragment;
 pub mod function;
 pub mod height;
 pub mod implication;
+mod lock;
 pub mod logical;
 pub mod nearest;
 pub mod needs;
@@ -67,8 +68,9 @@ pub use expr::{AggregateCall, Expr, SortKey};
 pub use function::{
     AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,
 };
+pub use lock::{Lock, LockRows, MarkedLeaf, RowMark};
 pub use needs::{Need, Needs};
-pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SetOperation};
+pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Node, NodeKind, Scan, SetOperation};
 pub use operator::{CompareOp, Operator};
 pub use routine::{BoundTrigger, RoutineCall, RoutineChange, Transition, Triggers};
 pub use rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};

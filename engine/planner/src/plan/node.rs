@@ -2,15 +2,16 @@
 //!
 //! ```text
 //!  leaf      Scan  VirtualScan  CteScan  FunctionScan  Values  WorkTableScan  OuterValues
-//!  one input Filter  Project  Sort  Limit  Distinct  Aggregate  Window  Apply  Probe  Memoize(perhaps with a pass)
+//!  one input Filter  Project  Sort  LockRows  Limit  Distinct  Aggregate  Window  Apply  Probe  Memoize(perhaps with a pass)
 //!  two       HashJoin  NestedLoop  LookupJoin(one input and a table)  SetOp  Recursive     many: Append
 //! ```
 
 use super::expr::{AggregateCall, Expr, SortKey};
 use super::function::TableFunction;
+use super::lock::{Lock, LockRows};
 use super::window::Window;
 use crate::catalog::{IndexId, Table, VirtualTable};
-use quorate_base::{LockMode, LockWait};
+use quorate_base::LockWait;
 use quorate_types::Type;
 use std::sync::Arc;
 
@@ -163,6 +164,8 @@ pub enum NodeKind {
         /// How many rows the nodes above want at most (limit plus offset), if that is known here.
         limit: Option<Expr>,
     },
+    /// Locks the stored rows that each row was made of.
+    LockRows { input: Box<Node>, locking: Arc<LockRows> },
     /// Skips `offset` rows, then passes on at most `limit`. NULL means none.
     Limit {
         /// The input rows.
@@ -297,18 +300,6 @@ pub enum SetOperation {
     Intersect,
 }
 
-/// FOR UPDATE or FOR SHARE, or the locks of UPDATE and DELETE.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Lock {
-    /// The strength of the lock.
-    pub mode: LockMode,
-    /// The behaviour when the row is already locked.
-    pub wait: LockWait,
-    /// Whether the transaction fails if the lock was lost and the row has changed. A row that is locked to be written
-    /// does not need this, since its write is validated anyway.
-    pub must_hold: bool,
-}
-
 /// Rows of a table through one index.
 ///
 /// Point access is `spans` with one span that gives every key column of the primary index (or of a unique index) by
@@ -331,16 +322,14 @@ pub struct Scan {
     pub reverse: bool,
     /// Rows must come in the order of the index.
     pub ordered: bool,
-    /// An order that the index does not provide. The scan sorts by it, so that only the first rows are locked.
-    pub sort: Vec<SortKey>,
     /// At most so many rows (after the filter) are wanted.
     pub limit: Option<Expr>,
-    /// The size of the first batch, kept small so that few rows are locked. More are read only if the nodes above drop some.
-    pub first: Option<Expr>,
     /// A secondary index lacks needed columns: rows are fetched by primary key.
     pub fetch: bool,
-    /// Rows that pass the filter are locked (more may be).
+    /// Rows that pass the filter are locked.
     pub lock: Option<Lock>,
+    /// The lock that a `LockRows` above takes instead, on the rows that reach it.
+    pub lock_above: Option<Lock>,
     /// At most one row can match.
     pub is_point: bool,
     /// The alias, for EXPLAIN.
@@ -367,6 +356,11 @@ pub struct Skip {
 }
 
 impl Scan {
+    /// Whether it reads for SKIP LOCKED. The transaction then depends on the rows that it locks, not on those that it looks at.
+    pub fn skips_locked(&self) -> bool {
+        self.lock.or(self.lock_above).is_some_and(|lock| lock.wait == LockWait::SkipLocked)
+    }
+
     /// Whether it reads all of its index.
     pub fn is_whole(&self) -> bool {
         let is_unbounded = |span: &IndexSpan| span.lower.value().or(span.upper.value()).is_none();

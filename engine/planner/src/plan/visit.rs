@@ -14,6 +14,7 @@ macro_rules! inputs_of {
             | NodeKind::Aggregate { input, .. }
             | NodeKind::Window { input, .. }
             | NodeKind::Sort { input, .. }
+            | NodeKind::LockRows { input, .. }
             | NodeKind::Limit { input, .. }
             | NodeKind::Distinct { input, .. }
             | NodeKind::Probe { input, .. }
@@ -82,9 +83,7 @@ impl Node {
             _ => {}
         }
         if let NodeKind::Scan(scan) = &mut self.kind {
-            for count in
-                scan.limit.iter_mut().chain(&mut scan.first).chain(scan.skip.iter_mut().map(|skip| &mut skip.rows))
-            {
+            for count in scan.limit.iter_mut().chain(scan.skip.iter_mut().map(|skip| &mut skip.rows)) {
                 let is_known = !count.any(&mut |part| matches!(part, Expr::Parameter { .. }));
                 if let Some(value) = constant(count, Some(evaluator)).filter(|_| is_known) {
                     *count = Expr::literal(value, count.ty().clone());
@@ -107,7 +106,7 @@ impl Scan {
         });
         let spans = spans.chain(self.search.iter_mut().flat_map(|search| search.operands_mut()));
         let spans = spans.chain(self.nearest.iter_mut().flat_map(|it| [&mut it.distance.query, &mut it.wanted]));
-        spans.chain(&mut self.limit).chain(&mut self.first).chain(self.skip.iter_mut().map(|skip| &mut skip.rows))
+        spans.chain(&mut self.limit).chain(self.skip.iter_mut().map(|skip| &mut skip.rows))
     }
 }
 

@@ -80,6 +80,7 @@ pub(crate) fn parts_mut(rel: &mut Rel) -> (Vec<&mut Rel>, Vec<&mut Expr>) {
             (vec![&mut **input], exprs)
         }
         Rel::Window { input, window, .. } => (vec![&mut **input], window.exprs_mut().into_iter().collect()),
+        Rel::Lock { input, condition } => (vec![&mut **input], condition.iter_mut().collect()),
         Rel::Sort { input, keys } => (vec![&mut **input], keys.iter_mut().map(|key| &mut key.expr).collect()),
         Rel::Limit { input, limit, offset, ties } => {
             let ties = ties.iter_mut().map(|key| &mut key.expr);

@@ -117,7 +117,7 @@ impl Session {
         sql: Arc<str>,
         params: &[Value],
     ) -> Result<(), Error> {
-        let DeclaredCursor { name, hold, scroll, keys, locks: _, plan } = declare;
+        let DeclaredCursor { name, hold, scroll, keys, locks, plan } = declare;
         if !hold && self.block.as_ref().is_none_or(|block| block.alone) {
             let text = "DECLARE CURSOR can only be used in transaction blocks";
             return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
@@ -127,7 +127,7 @@ impl Session {
         cursor.memory.charge(params, if program.footprint.is_charged() { 0 } else { program.footprint.bytes() })?;
         let mut run = Run::new(program, self.env_with_snapshot(params.to_vec())?);
         run.env_mut().row_by_row = true;
-        let locked = LockedRows::of(declare, &run);
+        let locked = if *locks { LockedRows::of(keys, &run) } else { None };
         let stream = self.keep_cursor(Box::new(run)).await?;
         let cursor = SqlCursor {
             progress: Mutex::new(Progress::Running(Box::new(Execution::of_stream(None, stream)))),
@@ -198,7 +198,8 @@ impl Session {
 
     /// Runs FETCH or MOVE on a cursor that a routine has opened.
     fn fetch_of_routine(&self, name: &str, direction: Direction, skip: bool) -> Result<Execution, Error> {
-        let rows = self.state.fetch(name, direction).ok_or_else(|| no_cursor(name))?;
+        let txn = self.block.as_ref().and_then(|block| block.txn.as_ref());
+        let rows = self.state.fetch(name, direction, txn)?.ok_or_else(|| no_cursor(name))?;
         if skip {
             return Ok(Execution::done(CommandTag::counted("MOVE", rows.len() as u64)));
         }

@@ -112,6 +112,8 @@ pub struct Sql {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
     Statement,
+    /// The query of a cursor or of a FOR loop.
+    Cursor,
     Expression,
     /// `SELECT a[i], (value)` stands for the variable `a` after `a[i] := value`.
     Part,
@@ -169,6 +171,8 @@ pub enum Iteration {
         reverse: bool,
     },
     Rows(Source),
+    /// The query of a bound cursor.
+    Cursor(Source),
     /// FOREACH, with the dimensions of each slice.
     Elements(SqlId, usize),
 }

@@ -141,13 +141,13 @@ impl Reader<'_> {
     fn iteration(&mut self) -> Result<(Iteration, Option<VariableType>)> {
         if self.is(0, "execute") {
             self.place.1 = "at FOR over EXECUTE statement";
-            return Ok((Iteration::Rows(self.source(&["loop"])?), None));
+            return Ok((Iteration::Rows(self.cursor_source(&["loop"])?), None));
         }
         let cursor = self.code.find(self.scope, &self.dotted()).filter(|(slot, _)| self.cursors.contains_key(slot));
         if let Some((slot, _)) = cursor {
             self.place.1 = "at FOR over cursor";
             self.variable();
-            return Ok((Iteration::Rows(Source::Static(self.bound_query(slot)?)), Some(VariableType::Record)));
+            return Ok((Iteration::Cursor(Source::Static(self.bound_query(slot)?)), Some(VariableType::Record)));
         }
         let (reverse, first) = (self.eat("reverse"), self.at);
         self.until(&["loop", ".."])?;
@@ -157,7 +157,7 @@ impl Reader<'_> {
             self.place.1 = "at FOR over SELECT rows";
             return match reverse {
                 true => Err(syntax("cannot specify REVERSE in query FOR loop")),
-                false => Ok((Iteration::Rows(self.source(&["loop"])?), None)),
+                false => Ok((Iteration::Rows(self.cursor_source(&["loop"])?), None)),
             };
         }
         self.place.1 = "at FOR with integer loop variable";

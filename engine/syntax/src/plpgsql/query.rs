@@ -100,6 +100,15 @@ impl Reader<'_> {
         Ok(Source::Dynamic(text, if self.eat("using") { self.expressions(ends)? } else { Vec::new() }))
     }
 
+    /// Like [`Reader::source`], for rows that are fetched later.
+    pub(super) fn cursor_source(&mut self, ends: &[&str]) -> Result<Source> {
+        let source = self.source(ends)?;
+        if let Source::Static(query) = source {
+            self.code.sql[query].purpose = Purpose::Cursor;
+        }
+        Ok(source)
+    }
+
     fn call(&mut self) -> Result<Op> {
         let (first, mut arguments) = (self.at, Vec::new());
         self.until(&["("])?;
@@ -135,12 +144,13 @@ impl Reader<'_> {
             self.eat("no scroll");
         }
         self.expect("for")?;
-        Ok(Op::Open(slot, self.source(&[";"])?))
+        Ok(Op::Open(slot, self.cursor_source(&[";"])?))
     }
 
     /// The query that a cursor was declared with, after the steps that assign its arguments.
     pub(super) fn bound_query(&mut self, cursor: usize) -> Result<SqlId> {
         let (query, slots) = self.cursors.get(&cursor).cloned().unwrap_or_default();
+        self.code.sql[query].purpose = Purpose::Cursor;
         let name = self.code.variables[cursor].name.clone();
         match (slots.is_empty(), self.eat("(")) {
             (true, false) => return Ok(query),

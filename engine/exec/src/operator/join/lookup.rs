@@ -17,7 +17,7 @@ use crate::eval::Context;
 use crate::keys::{IndexLayout, ScanLayout};
 use crate::memory::{HASHED, MemoryCharge};
 use crate::operator::batching::is_unanswered;
-use crate::operator::scan::{entry_rows, lock_request, take_row};
+use crate::operator::scan::{entry_rows, lock_request, points};
 use crate::operator::{BATCH, BatchSize, Operator};
 use crate::program::{Step, Tree};
 use ahash::RandomState;
@@ -216,9 +216,8 @@ impl TableSide<'_> {
     /// The partner of each key.
     async fn read_points(&self, keys: &[Vec<u8>], context: &mut Context<'_>) -> Result<Vec<Partners>> {
         let (scan, layout) = (self.scan, self.layout);
-        let mut rows = Vec::with_capacity(keys.len());
         if !layout.is_primary {
-            let values = context.get_rows(keys, None, &None).await?;
+            let values = points::read_unlocked(scan, keys, &None, context).await?;
             let mut pages = Vec::with_capacity(keys.len());
             for (key, value) in keys.iter().zip(values) {
                 let pairs = Vec::from_iter(value.map(|value| (Bytes::copy_from_slice(key), value)));
@@ -226,24 +225,19 @@ impl TableSide<'_> {
             }
             return self.rows_of(pages, context).await;
         }
-        let values = context.get_rows(keys, lock_request(scan.lock), &layout.used).await?;
-        context.count_entries(values.iter().flatten().count());
-        for (key, value) in keys.iter().zip(values) {
-            let row = match value {
-                Some(value) => take_row(scan, layout, (key, &value), context).await?,
-                None => None,
-            };
-            rows.push(Partners { rows: Vec::from_iter(row), rest: None });
-        }
-        Ok(rows)
+        let mut partners = Vec::new();
+        partners.resize_with(keys.len(), Partners::default);
+        points::read_many(scan, layout, keys, &mut |at, row| partners[at].rows = vec![row], context).await?;
+        Ok(partners)
     }
 
     /// The first matches in each of the leading spans; at least one span is read.
     async fn read_spans(&self, spans: Vec<Span>, context: &mut Context<'_>) -> Result<Vec<Partners>> {
         let (scan, layout) = (self.scan, self.layout);
         let lock = if layout.is_primary && scan.filter.is_none() { lock_request(scan.lock) } else { None };
-        let limit = Some(if self.one_suffices && scan.lock.is_none() { 1 } else { PAGE as u64 });
-        let request = |span| quorate_txn::Scan { span, limit, reverse: scan.reverse, lock, looks_only: false };
+        let limit = Some(if self.one_suffices { 1 } else { PAGE as u64 });
+        let looks_only = scan.skips_locked();
+        let request = |span| quorate_txn::Scan { span, limit, reverse: scan.reverse, lock, looks_only };
         let requests: Vec<quorate_txn::Scan> = spans.into_iter().map(request).collect();
         let used = if layout.is_primary { &layout.used } else { &None };
         let (mut pages, mut entries) = (Vec::new(), 0);

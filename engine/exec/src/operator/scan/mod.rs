@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   point, primary      get                       one request
-//!   points              get_many                  one request per range
+//!   points              get_many                  one request per range (points.rs)
 //!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
 //!   groups              scan, and jump            only the first rows of each (skip.rs)
@@ -14,18 +14,16 @@
 //! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
 //! depends on the rows that it locked, not on those that it looked at.
 //!
-//! If only the first rows are wanted, no others are locked. For an order that the index does not provide, all rows are
-//! read and sorted before any is locked. Where joins or subqueries above may drop rows, the scan locks as many at once
-//! as are wanted, and more only in proportion to those dropped. This applies to the first table of a join. In the
-//! others, every row that the join reads is locked, whether it comes out or not.
+//! A scan locks only if all its rows come out of the query, and no more than its limit. Otherwise `lock.rs` does.
 
 mod inverted;
 pub(super) mod nearest;
+pub(super) mod points;
 pub(super) mod reduced;
 mod skip;
 mod spans;
 
-use super::sort::{SORTED, key_values, sorted};
+use super::lock::on_demand;
 use super::{BATCH, some_rows};
 use crate::Row;
 use crate::catalog::enter_partition;
@@ -38,7 +36,7 @@ use quorate_net::runtime::boxed;
 use quorate_planner::plan::fragment::Grouping;
 use quorate_planner::plan::{Expr, IndexSpan, Lock, Scan};
 use quorate_storage::Span;
-use quorate_txn::{Columns, Isolation, LockMode, LockWait, Reliance};
+use quorate_txn::{Columns, LockMode, LockWait, Reliance};
 use quorate_types::Value;
 use quorate_types::budget::Budget;
 use quorate_types::error::{Error, Result, SqlState};
@@ -55,8 +53,6 @@ const FIRST_FETCHES: u64 = 16;
 const MAX_PAGE: u64 = 8_192;
 /// Bytes of later pages, if their entries are as large as those before.
 const MAX_PAGE_BYTES: u64 = 16 << 20;
-/// One extra row may be locked at once for every so many rows that the operators above have dropped.
-const DROPPED_PER_SPARE: u64 = 8;
 
 /// State of a scan.
 pub struct ScanOperator {
@@ -71,8 +67,8 @@ pub struct ScanOperator {
     unfiltered: std::vec::IntoIter<(Bytes, Bytes)>,
     /// Keys of rows that passed the filter and are to be locked.
     found: std::vec::IntoIter<Vec<u8>>,
-    /// Rows that are wanted at first.
-    first: Option<u64>,
+    /// It locks for a caller that may stop after any row.
+    is_on_demand: bool,
     returned: u64,
     pub(super) evaluation: Evaluation,
     skipping: skip::Skipping,
@@ -97,7 +93,7 @@ impl ScanOperator {
             width: BATCH,
             unfiltered: Default::default(),
             found: Vec::new().into_iter(),
-            first: None,
+            is_on_demand: false,
             returned: 0,
             evaluation: Evaluation::Gateway(0),
             skipping: Default::default(),
@@ -174,8 +170,7 @@ impl ScanOperator {
 
     /// The most rows that may be locked at once, if not all are wanted.
     fn at_once(&self) -> Option<u64> {
-        let first = self.first.map(|first| first.max(self.returned / DROPPED_PER_SPARE));
-        [self.left, first].into_iter().flatten().min()
+        self.left.or_else(|| self.is_on_demand.then(|| on_demand(self.returned)))
     }
 
     /// Works out what to read; answers at once what needs no scan.
@@ -190,9 +185,7 @@ impl ScanOperator {
         if scan.lock.is_some() && scan.table.partition_of.is_some() {
             boxed(|| enter_partition(context.txn, context.env, &scan.table, Reliance::Lock)).await?;
         }
-        if let Some(first) = &scan.first {
-            self.first = context.env.look(first, &[])?.as_i64().map(|first| first.max(1) as u64);
-        }
+        self.is_on_demand = context.env.row_by_row && !scan.is_point && scan.lock.is_some_and(|lock| lock.must_hold);
         if let Some(left) = self.left
             && !layout.is_primary
             && layout.covering.is_none()
@@ -207,22 +200,14 @@ impl ScanOperator {
         };
         let spans = elementwise(called.as_ref().unwrap_or(&scan.spans), context.env)?;
         let locks_first = scan.lock.is_some() && self.at_once().is_some() && !scan.is_point;
-        if full
-            && layout.is_primary
-            && scan.sort.is_empty()
-            && !locks_first
-            && (scan.is_point || !filters_row_by_row(scan, context))
-        {
+        if full && layout.is_primary && !locks_first && (scan.is_point || !filters_row_by_row(scan, context)) {
             return self.get_points(scan, layout, &spans, context).await.map(Some);
         }
         self.spans = scan_spans(&layout.index, &spans, scan.reverse, context.env)?.into();
         context.env.facts.state.activity.scanned(scan, self.spans.len(), 0);
         if scan.search.is_some() {
-            self.matches = boxed(|| Matches::begin(scan, skips_locked(scan), context)).await?;
+            self.matches = boxed(|| Matches::begin(scan, scan.skips_locked(), context)).await?;
             self.page = self.left.map_or(self.page, |left| left.clamp(FIRST_FETCHES, FIRST_PAGE));
-        }
-        if !scan.sort.is_empty() {
-            self.found = self.sorted(scan, layout, context).await?.into_iter();
         }
         Ok(None)
     }
@@ -234,16 +219,12 @@ impl ScanOperator {
         spans: &[IndexSpan],
         context: &mut Context<'_>,
     ) -> Result<Vec<Row>> {
-        let lock = lock_request(scan.lock);
-        // At the other levels, the lock of a missing row spares the transaction a conflict with its insertion.
-        let spares_missing = lock.is_some() && matches!(context.txn.isolation(), Isolation::ReadCommitted);
         if let [span] = spans {
             let Some(key) = point_key(&layout.index, span, context.env)? else { return Ok(Vec::new()) };
-            let mark = if spares_missing { Some(context.txn.mark()) } else { None };
-            let value = context.get_row(&key, lock, &layout.used).await?;
-            if let (None, Some(mark)) = (&value, mark) {
-                context.txn.unlock_since(mark).await;
+            if !points::is_plain(scan, context) {
+                return boxed(|| points::read_one(scan, layout, key, context)).await;
             }
+            let value = context.get_row(&key, lock_request(scan.lock), &layout.used).await?;
             context.count_entries(usize::from(value.is_some()));
             context.env.facts.state.activity.scanned(scan, 1, usize::from(value.is_some()));
             let Some(value) = value else { return Ok(Vec::new()) };
@@ -258,54 +239,11 @@ impl ScanOperator {
         if scan.reverse {
             keys.reverse();
         }
-        if spares_missing {
-            let mut found = context.reader().look_at_many(&keys, &layout.used).await?.into_iter();
-            keys.retain(|_| found.next().flatten().is_some());
-        }
-        let values = context.get_rows(&keys, lock, &layout.used).await?;
-        context.count_entries(values.iter().flatten().count());
-        context.env.facts.state.activity.scanned(scan, keys.len(), values.iter().flatten().count());
-        let mut rows = Vec::with_capacity(values.len());
-        for (key, value) in keys.iter().zip(values) {
-            let Some(value) = value else { continue };
-            rows.extend(take_row(scan, layout, (key, &value), context).await?);
-        }
+        let mut rows = Vec::with_capacity(keys.len());
+        let found = points::read_many(scan, layout, &keys, &mut |_, row| rows.push(row), context).await?;
+        context.env.facts.state.activity.scanned(scan, keys.len(), found);
         rows.truncate(self.left.map_or(usize::MAX, |left| left as usize));
         Ok(rows)
-    }
-
-    /// Keys of all rows that pass the filter, in the wanted order.
-    async fn sorted(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Vec<u8>>> {
-        let mut found = Vec::new();
-        let mut memory = context.reserve("a sort");
-        while let Some(span) = self.spans.pop_front() {
-            super::give_way().await;
-            let request = quorate_txn::Scan {
-                limit: Some(MAX_PAGE),
-                looks_only: skips_locked(scan),
-                ..quorate_txn::Scan::all(span)
-            };
-            let used = if layout.is_primary { &layout.used } else { &None };
-            let page = match &mut self.matches {
-                Some(matches) => {
-                    boxed(|| matches.page(quorate_txn::Scan { reverse: scan.reverse, ..request }, used, context))
-                        .await?
-                }
-                None => context.reader().scan_columns(request, used).await?,
-            };
-            if let Some(resume) = page.resume {
-                self.spans.push_front(resume);
-            }
-            for (key, value) in stored_rows(scan, layout, page.pairs, false, context).await? {
-                let row = layout.decode_row(&value)?;
-                if passes(scan, &row, context).await? {
-                    let by = key_values(&scan.sort, &row, context).await?;
-                    memory.charge(&by, SORTED + key.len())?;
-                    found.push((by, key.to_vec()));
-                }
-            }
-        }
-        Ok(sorted(found, &scan.sort).await?.into_iter().map(|(_, key)| key).collect())
     }
 
     async fn read_page(
@@ -323,11 +261,11 @@ impl ScanOperator {
         let most = context.env.settings.derived().scan_page_rows as u64;
         let (limit, locks) = (limit.min(most), locks_rows(scan, context));
         let lock = lock_request(scan.lock).filter(|_| in_scan && locks);
-        let looks_only = lock.is_none() && skips_locked(scan);
+        let looks_only = lock.is_none() && scan.skips_locked();
         let request = quorate_txn::Scan { span, limit: Some(limit), reverse: scan.reverse, lock, looks_only };
         let used = if layout.is_primary { &layout.used } else { &None };
         // A scan that locks only its first rows must not look ahead.
-        let locks_few = scan.lock.is_some() && (self.at_once().is_some() || skips_locked(scan));
+        let locks_few = scan.lock.is_some() && (self.at_once().is_some() || scan.skips_locked());
         let page = if let Some(matches) = &mut self.matches {
             boxed(|| matches.page(request, used, context)).await?
         } else if self.spans.is_empty() || locks_few {
@@ -372,7 +310,7 @@ impl ScanOperator {
         if !locks_rows(scan, context) {
             return read_entries(scan, layout, pairs, context).await;
         }
-        let rows = stored_rows(scan, layout, pairs, false, context).await?;
+        let rows = stored_pairs(scan, layout, pairs, false, context).await?.into_iter().flatten().collect();
         self.found = passing_keys(scan, layout, rows, context).await?.into_iter();
         Ok(Vec::new())
     }
@@ -391,7 +329,7 @@ async fn passes(scan: &Scan, row: &[Value], context: &mut Context<'_>) -> Result
 }
 
 /// The row in `value`, which was read with the lock of the scan, if it passes the filter.
-pub async fn take_row(
+async fn take_row(
     scan: &Scan,
     layout: &ScanLayout,
     (key, value): (&[u8], &[u8]),
@@ -413,8 +351,7 @@ async fn retake_row(
     context: &mut Context<'_>,
 ) -> Result<Option<Row>> {
     // Any other scan has recorded its first read, so S can have moved only if the row is unchanged.
-    let may_differ = skips_locked(scan)
-        && context.env.snapshot.map(|it| context.txn.resolved(it).read_id()) != Some(context.reader().read_id());
+    let may_differ = scan.skips_locked() && has_moved(context);
     if may_differ || !scan.filter.as_ref().is_some_and(Expr::is_volatile) {
         return take_row(scan, layout, (key, value), context).await;
     }
@@ -423,7 +360,7 @@ async fn retake_row(
 
 /// Holds a row for FOR UPDATE or another row lock. False if a later statement of the transaction has changed it, so
 /// that it is left out.
-fn hold(scan: &Scan, key: &[u8], context: &mut Context<'_>) -> Result<bool> {
+pub(super) fn hold(scan: &Scan, key: &[u8], context: &mut Context<'_>) -> Result<bool> {
     let Some(lock @ Lock { must_hold: true, .. }) = scan.lock else { return Ok(true) };
     if let Some(snapshot) = context.env.snapshot
         && let Some(position) = context.txn.written_since(key, snapshot)?
@@ -445,8 +382,9 @@ pub(super) fn locks_rows(scan: &Scan, context: &Context<'_>) -> bool {
     scan.lock.is_some_and(|lock| lock.must_hold || context.txn.locks_to_write())
 }
 
-fn skips_locked(scan: &Scan) -> bool {
-    scan.lock.is_some_and(|lock| lock.wait == LockWait::SkipLocked)
+/// Whether S has moved since the statement began, so that a row which it has only looked at may have changed.
+pub(super) fn has_moved(context: &mut Context<'_>) -> bool {
+    context.env.snapshot.map(|it| context.txn.resolved(it).read_id()) != Some(context.reader().read_id())
 }
 
 /// Rows of index entries: decoded or fetched, filtered, locked.
@@ -503,17 +441,7 @@ pub(super) async fn entry_rows(
 }
 
 /// The keys and values of the rows that index entries belong to; locked, if they are not in the entries and `locks` says so.
-async fn stored_rows(
-    scan: &Scan,
-    layout: &ScanLayout,
-    pairs: Vec<(Bytes, Bytes)>,
-    locks: bool,
-    context: &mut Context<'_>,
-) -> Result<Vec<(Bytes, Bytes)>> {
-    Ok(stored_pairs(scan, layout, pairs, locks, context).await?.into_iter().flatten().collect())
-}
-
-/// Like [`stored_rows`], but returns one slot for each entry, with `None` for a skipped row.
+/// Returns one slot for each entry, with `None` for a skipped row.
 async fn stored_pairs(
     scan: &Scan,
     layout: &ScanLayout,
@@ -525,13 +453,11 @@ async fn stored_pairs(
         return Ok(pairs.into_iter().map(Some).collect());
     }
     let keys = pairs.iter().map(|(_, entry)| layout.row_key(entry)).collect::<Result<Vec<_>>>()?;
-    let values = if !locks && skips_locked(scan) {
-        context.reader().look_at_many(&keys, &layout.used).await?
-    } else {
-        let lock = if locks { lock_request(scan.lock) } else { None };
-        context.get_rows(&keys, lock, &layout.used).await?
+    let values = match locks {
+        true => context.get_rows(&keys, lock_request(scan.lock), &layout.used).await?,
+        false => points::read_unlocked(scan, &keys, &layout.used, context).await?,
     };
-    if values.contains(&None) && !skips_locked(scan) {
+    if values.contains(&None) && !scan.skips_locked() {
         return Err(Error::new(SqlState::DATA_CORRUPTED, "an index entry has no row"));
     }
     Ok(keys.into_iter().zip(values).map(|(key, value)| value.map(|value| (Bytes::from(key), value))).collect())

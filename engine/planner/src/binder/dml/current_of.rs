@@ -24,6 +24,7 @@ pub fn add_keys(query: &mut Query) -> (Vec<(TableId, usize)>, bool) {
             }
             Rel::Filter { input, .. }
             | Rel::Extend { input, .. }
+            | Rel::Lock { input, .. }
             | Rel::Sort { input, .. }
             | Rel::Limit { input, .. } => {
                 open.push((input, is_joined));

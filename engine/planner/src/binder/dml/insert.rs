@@ -464,7 +464,7 @@ fn last_computed(rel: &mut Rel, id: ColId) -> Option<(&mut Col, &mut Expr)> {
             None => last_computed(input, id),
         },
         Rel::Sort { keys, .. } if keys.iter().any(|key| columns_of(&key.expr).contains(&id)) => None,
-        Rel::Sort { input, .. } | Rel::Limit { input, .. } => last_computed(input, id),
+        Rel::Sort { input, .. } | Rel::Lock { input, .. } | Rel::Limit { input, .. } => last_computed(input, id),
         _ => None,
     }
 }

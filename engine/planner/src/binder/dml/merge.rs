@@ -209,7 +209,7 @@ impl Binder<'_> {
 
     /// The statement of the bound clauses; `columns` are those of the table.
     fn merge_of(&mut self, clauses: Clauses, columns: Vec<Col>, source: Rel, on: Expr) -> Result<Bound> {
-        let Clauses { table, alias, is_matched: _, chosen, conditions, actions, rows, values, exhausted: _ } = clauses;
+        let Clauses { table, alias, is_matched: _, chosen, conditions, actions, rows, values, exhausted } = clauses;
         let (mut inserts, mut updates, mut deletes) = (false, Vec::new(), false);
         for action in &actions {
             match action {
@@ -228,12 +228,25 @@ impl Binder<'_> {
         let joined = Rel::Join { left: Box::new(source), right: target, kind, on, lateral: false };
         let branches = conditions.into_iter().zip((0..).map(number)).collect();
         let choice = vec![(chosen.clone(), Expr::Case { branches, otherwise: None, ty: Type::Int4 })];
+        let changes_all = exhausted[1] && !actions.iter().any(|action| matches!(action, MergeAction::Nothing));
+        let locked = match changes_all {
+            true => extended(Rel::Lock { input: Box::new(joined), condition: None }, choice),
+            false => {
+                Rel::Lock { input: Box::new(extended(joined, choice)), condition: Some(changes_row(&chosen, &actions)) }
+            }
+        };
         let columns = columns.into_iter().chain([chosen]).chain(values.iter().map(|(col, _)| col.clone())).collect();
-        let rel = [choice, rows, values].into_iter().fold(joined, extended);
+        let rel = [rows, values].into_iter().fold(locked, extended);
         let mut rules = self.write_rules(&table, Writes { inserts, updates: &updates, deletes })?;
         self.secure_merge(&mut rules, first, &actions)?;
         Ok(Bound::Merge(Box::new(plan::Merge { table, source: no_source(), actions, rules }), Query { rel, columns }))
     }
+}
+
+/// The condition that the `chosen` one of `actions` updates or deletes its row.
+fn changes_row(chosen: &Col, actions: &[MergeAction]) -> Expr {
+    let changing = (0..actions.len()).filter(|at| matches!(actions[*at], MergeAction::Update(_) | MergeAction::Delete));
+    Expr::Or(changing.map(|at| Expr::compare(CompareOp::Eq, chosen.expr(), number(at))).collect())
 }
 
 fn number(place: usize) -> Expr {

@@ -3,7 +3,6 @@
 use super::conflict::slots;
 use super::rules::Writes;
 use crate::binder::query::group::columns_in;
-use crate::binder::query::lock_tables;
 use crate::binder::scope::{Level, ident};
 use crate::binder::{Binder, Bound};
 use crate::catalog::acl::Rights;
@@ -65,11 +64,9 @@ impl Binder<'_> {
         self.levels.pop();
         let (set, returning) = returning?;
         let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
-        let Target { table, alias, cols, mut rel } = target;
+        let Target { table, alias: _, cols, mut rel } = target;
         if table.view.is_none() && !self.locks_keys_at_once(&table, &changed) {
-            // This mode does not conflict with locks on the key alone.
-            let lock = Lock { mode: LockMode::NoKeyUpdate, wait: LockWait::Wait, must_hold: false };
-            lock_tables(&mut rel, Some(&alias), lock);
+            weaken_lock(&mut rel);
         }
         let first = cols.first().map(|col| col.id);
         let (query, set, returning) = self.change_query(cols, rel, set, returning)?;
@@ -226,6 +223,7 @@ impl Binder<'_> {
         if let Some(level) = self.levels.last_mut() {
             level.clause = "UPDATE";
         }
+        let rel = Rel::Lock { input: Box::new(rel), condition: None };
         Ok(Target { table, alias: shown, cols: row.cols, rel })
     }
 
@@ -269,5 +267,23 @@ impl Binder<'_> {
             self.to_slots(expr, &slots)?;
         }
         Ok((Query { rel, columns }, set, returning))
+    }
+}
+
+/// Gives the table to change, which is the leftmost one, the mode that does not conflict with locks on the key alone.
+fn weaken_lock(mut rel: &mut Rel) {
+    loop {
+        match rel {
+            Rel::Lock { input, .. }
+            | Rel::Filter { input, .. }
+            | Rel::Extend { input, .. }
+            | Rel::Limit { input, .. }
+            | Rel::Join { left: input, .. } => rel = input,
+            Rel::Table { lock: Some(lock), .. } => {
+                lock.mode = LockMode::NoKeyUpdate;
+                return;
+            }
+            _ => return,
+        }
     }
 }

@@ -319,7 +319,10 @@ impl Binder<'_> {
                 let alias = named(alias)?;
                 match args {
                     None => {
+                        let known = self.from_subqueries.len();
                         let (rel, scope) = self.named_table(name, alias.as_ref())?;
+                        // The tables of a view go by its name.
+                        self.from_subqueries.truncate(known);
                         Ok((crate::binder::partition::only(rel, inheritance.as_ref()), scope))
                     }
                     Some(ast::TableFunctionArgs { args, settings: _ })
@@ -349,7 +352,9 @@ impl Binder<'_> {
                 let refused =
                     self.refuse(sample.is_some(), "TABLESAMPLE", "Use WHERE random() < fraction.", Span::empty());
                 refused.map_err(|error| self.at(error, factor.span()))?;
+                let first = self.next_col;
                 let (query, names) = self.subquery(subquery)?;
+                self.from_subqueries.extend(alias.as_ref().map(|alias| (alias.name.clone(), first..self.next_col)));
                 self.derived(query, names, alias.as_ref())
             }
             other => {

@@ -1,10 +1,11 @@
-//! Binds queries. This file has set operations, VALUES, TABLE, and the ORDER BY, LIMIT and locking around SELECT.
+//! Binds queries. This file has set operations, VALUES, TABLE, and the ORDER BY and LIMIT around SELECT.
 //!
 //! ```text
 //!   SELECT     select.rs, column_name.rs (names of output columns), set_calls.rs (set-returning functions)
 //!   FROM       from.rs, from_function.rs, rows_from.rs, sample.rs, outer_join.rs (whether a row was found)
 //!   GROUP BY   grouping.rs (keys and sets), group.rs (references after grouping), aggregate_input.rs
 //!   WITH       with.rs, recursion.rs
+//!   FOR UPDATE locking.rs
 //!   syntax     refuse.rs (extracts the supported clauses, and refuses the others)
 //! ```
 
@@ -15,6 +16,7 @@ pub(super) mod from;
 pub(super) mod from_function;
 pub(super) mod group;
 mod grouping;
+mod locking;
 mod outer_join;
 mod recursion;
 pub(super) mod refuse;
@@ -25,12 +27,10 @@ pub(super) mod set_calls;
 pub(super) mod with;
 
 use super::Binder;
-use super::scope::{Level, Scope, ScopeColumn, ScopeTable, name_parts, name_span};
-use crate::parser::{Mark, WEAK};
+use super::scope::{Level, Scope, ScopeColumn, ScopeTable};
 use crate::plan::collation::Derivation;
 use crate::plan::logical::{Col, Query, Rel};
-use crate::plan::{Expr, Lock, SetOperation, SortKey};
-use quorate_base::{LockMode, LockWait};
+use crate::plan::{Expr, SetOperation, SortKey};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value, meter, stack};
 use refuse::{Limit, QueryClauses, SortBy};
@@ -284,112 +284,15 @@ impl Binder<'_> {
         self.levels.pop();
         self.coerce(bound?, &Type::Int8, CastKind::Assignment, expr.span())
     }
-
-    fn lock(&mut self, rel: &mut Rel, clauses: &QueryClauses<'_>, span: Span) -> Result<()> {
-        let (is_grouped, is_distinct) = match clauses.body {
-            SetExpr::Select(select) => {
-                let select = self.select_clauses(select)?;
-                let is_distinct = matches!(select.distinct, Some(ast::Distinct::Distinct | ast::Distinct::On(_)));
-                (!select.group_by.is_empty(), is_distinct)
-            }
-            _ => (false, false),
-        };
-        let obstacle = match clauses.body {
-            SetExpr::Values(_) => Some("VALUES"),
-            SetExpr::SetOperation { left: _, op: _, set_quantifier: _, right: _ } => Some("UNION/INTERSECT/EXCEPT"),
-            _ if is_grouped => Some("GROUP BY clause"),
-            _ if is_below(rel, |rel| matches!(rel, Rel::Aggregate { .. })) => Some("aggregate functions"),
-            _ if is_distinct => Some("DISTINCT clause"),
-            _ if is_below(rel, |rel| matches!(rel, Rel::Window { .. })) => Some("window functions"),
-            _ => None,
-        };
-        if let Some(obstacle) = obstacle {
-            let message = format!("FOR UPDATE is not allowed with {obstacle}");
-            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
-        }
-        for ast::LockClause { lock_type, of, nonblock } in &clauses.locks {
-            let mut names = of.as_ref().map(name_parts).transpose()?.unwrap_or_default();
-            let weak = names.first().is_some_and(|name| name == WEAK);
-            if weak {
-                names.remove(0);
-            }
-            let lock = Lock {
-                mode: match (lock_type, weak) {
-                    (ast::LockType::Update, false) => LockMode::Update,
-                    (ast::LockType::Update, true) => LockMode::NoKeyUpdate,
-                    (ast::LockType::Share, false) => LockMode::Share,
-                    (ast::LockType::Share, true) => LockMode::KeyShare,
-                },
-                wait: match nonblock {
-                    None => LockWait::Wait,
-                    Some(ast::NonBlock::Nowait) => LockWait::NoWait,
-                    Some(ast::NonBlock::SkipLocked) => LockWait::SkipLocked,
-                },
-                must_hold: true,
-            };
-            if names.is_empty() {
-                lock_tables(rel, None, lock);
-            }
-            let is_comma = |name: &String| Mark::of_name(name) == Some(Mark::Next);
-            if names.iter().any(is_comma) {
-                self.note_addition();
-            }
-            for wanted in names.split(is_comma).filter_map(<[_]>::last) {
-                if !lock_tables(rel, Some(wanted), lock) {
-                    let message = format!("relation \"{wanted}\" in FOR UPDATE clause not found in FROM clause");
-                    return self.fail(SqlState::UNDEFINED_TABLE, message, of.as_ref().map_or(span, name_span));
-                }
-            }
-        }
-        self.need_locked(rel);
-        Ok(())
-    }
 }
 
 /// The keys that rows are sorted by.
 fn sort_keys(rel: &Rel) -> &[SortKey] {
     match rel {
         Rel::Sort { keys, .. } => keys,
-        Rel::Extend { input, .. } | Rel::Distinct { input, on: Some(_), .. } => sort_keys(input),
+        Rel::Extend { input, .. } | Rel::Lock { input, .. } | Rel::Distinct { input, on: Some(_), .. } => {
+            sort_keys(input)
+        }
         _ => &[],
-    }
-}
-
-/// Whether the rows come from a relation that passes `test`, and from no join.
-fn is_below(rel: &Rel, test: fn(&Rel) -> bool) -> bool {
-    match rel {
-        _ if test(rel) => true,
-        Rel::Filter { input, .. }
-        | Rel::Extend { input, .. }
-        | Rel::ExtendSet { input, .. }
-        | Rel::Sort { input, .. }
-        | Rel::Limit { input, .. } => is_below(input, test),
-        _ => false,
-    }
-}
-
-/// The lock on a table that two clauses name: the stronger mode, and NOWAIT before SKIP LOCKED before waiting.
-fn strictest(one: Lock, other: Lock) -> Lock {
-    let wait = [LockWait::NoWait, LockWait::SkipLocked].into_iter().find(|it| [one.wait, other.wait].contains(it));
-    Lock { mode: one.mode.max(other.mode), wait: wait.unwrap_or_default(), must_hold: true }
-}
-
-/// Marks the tables of FROM to be locked; says whether one was found.
-pub(super) fn lock_tables(rel: &mut Rel, of: Option<&str>, wanted: Lock) -> bool {
-    match rel {
-        Rel::Table { alias, lock, .. } if of.is_none_or(|of| of == alias) => {
-            *lock = Some(lock.filter(|_| wanted.must_hold).map_or(wanted, |known| strictest(known, wanted)));
-            true
-        }
-        Rel::Filter { input, .. }
-        | Rel::Extend { input, .. }
-        | Rel::ExtendSet { input, .. }
-        | Rel::Sort { input, .. }
-        | Rel::Limit { input, .. } => lock_tables(input, of, wanted),
-        Rel::Join { left, right, .. } => {
-            let left = lock_tables(left, of, wanted);
-            lock_tables(right, of, wanted) || left
-        }
-        _ => false,
     }
 }

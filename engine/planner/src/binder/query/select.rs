@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  FROM ─► WHERE ─► GROUP BY + aggregates ─► HAVING ─► windows ─► set-returning functions ─► select list
-//!       ─► DISTINCT ─► ORDER BY                                        (LIMIT and locks: mod.rs)
+//!       ─► DISTINCT ─► ORDER BY                                        (LIMIT: mod.rs)
 //! ```
 
 use super::column_name::name_of;

@@ -124,7 +124,13 @@ fn copy_down(rel: &mut Rel, guarded: &BTreeSet<ColId>) {
                 let copies = safe.iter().filter(is_about_table).map(|conjunct| Expr::clone(conjunct));
                 *policy = Expr::and(std::iter::once(policy.clone()).chain(copies).collect());
             }
-            (Rel::Filter { input, .. } | Rel::Extend { input, .. } | Rel::Sort { input, .. }, _) => open.push(input),
+            (
+                Rel::Filter { input, .. }
+                | Rel::Extend { input, .. }
+                | Rel::Lock { input, .. }
+                | Rel::Sort { input, .. },
+                _,
+            ) => open.push(input),
             (Rel::Join { left, right, kind: JoinKind::Inner, .. }, _) => open.extend([&mut **left, &mut **right]),
             (Rel::Join { left, kind: JoinKind::Left, .. }, _) => open.push(left),
             _ => {}

@@ -284,6 +284,7 @@ fn rename_tables(rel: &mut Rel, name: &str) {
         Rel::Filter { input, .. }
         | Rel::Extend { input, .. }
         | Rel::ExtendSet { input, .. }
+        | Rel::Lock { input, .. }
         | Rel::Sort { input, .. }
         | Rel::Limit { input, .. } => rename_tables(input, name),
         Rel::Join { left, right, .. } => {

@@ -63,9 +63,11 @@ enum Step {
 /// The input of a relation that passes rows of one table on.
 fn below(rel: &Rel) -> Option<&Rel> {
     match rel {
-        Rel::Filter { input, .. } | Rel::Extend { input, .. } | Rel::Sort { input, .. } | Rel::Limit { input, .. } => {
-            Some(input)
-        }
+        Rel::Filter { input, .. }
+        | Rel::Extend { input, .. }
+        | Rel::Lock { input, .. }
+        | Rel::Sort { input, .. }
+        | Rel::Limit { input, .. } => Some(input),
         _ => None,
     }
 }

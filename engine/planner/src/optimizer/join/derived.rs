@@ -108,7 +108,7 @@ pub(super) fn constant_of(graph: &Graph, leaf: usize, id: ColId) -> Option<&Expr
     })
 }
 
-/// Restricts a leaf to a value, unless it locks: it would then lock a row that has no partner.
+/// Restricts a leaf to a value, unless it locks: a look-up can lock as it reads, which saves a request.
 fn fix(graph: &mut Graph, (leaf, col): &Member, value: &Expr) -> bool {
     let locks = graph.leaves[*leaf].table.as_ref().is_some_and(|source| source.lock.is_some());
     let is_new = !locks && constant_of(graph, *leaf, col.id).is_none();

@@ -362,8 +362,7 @@ impl Planner {
         let below = Want { order: want.order.clone(), limit, expected, ..Want::columns(graph.needed.clone()) };
         let access = self.access(|planner| {
             let built = planner.table(source.clone(), leaf.own.clone(), &below)?;
-            // A scan that locks sorts by itself, so that it locks the first rows only.
-            let is_done = access::satisfied(&built.order, &below.order) || source.lock.is_some();
+            let is_done = access::satisfied(&built.order, &below.order);
             Ok(if is_done || fraction >= 1.0 { built } else { sorted(built, &below) })
         })?;
         leaf.ordered = Some(access).filter(|access| access::satisfied(&access.built.order, &want.order));

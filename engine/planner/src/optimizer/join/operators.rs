@@ -54,11 +54,11 @@ impl Planner {
             path.used.iter().any(|used| *used >= leaf.own.len()).then_some(path.whole)
         };
         let lookup = cost(true).map(|cost| (Method::Lookup, cost));
-        let may_rerun = source.profile.statistics.is_some() && source.lock.is_none();
+        let may_rerun = source.profile.statistics.is_some();
         let ranges = may_rerun.then(|| cost(false)).flatten().map(|cost| (Method::Ranges, cost + cost::RERUN));
         let (local, order) = (source.ids(), Order::new());
         let searched = crate::optimizer::scan::search::choose(&self.wish(source, &all, &local, &graph.needed, &order))
-            .filter(|searched| source.lock.is_none() && searched.serves_from(leaf.own.len()))
+            .filter(|searched| searched.serves_from(leaf.own.len()))
             .map(|searched| (Method::Ranges, searched.path.whole + cost::RERUN));
         lookup.into_iter().chain(ranges).chain(searched).min_by(|one, other| one.1.total_cmp(&other.1))
     }

@@ -206,9 +206,7 @@ impl Search<'_> {
     /// Whether the right side of an outer join may lead. That changes the order of the rows, so it needs the support of
     /// statistics.
     fn may_lead_outer(&self, leaf: &Leaf) -> bool {
-        let locks = |leaf: &Leaf| leaf.table.as_ref().is_some_and(|source| source.lock.is_some());
         leaf.table.as_ref().is_some_and(|source| source.profile.statistics.is_some())
-            && !self.graph.leaves.iter().any(locks)
     }
 
     /// The method that reads the whole right side, and the one that uses an index of it, each with its cost.
@@ -304,7 +302,7 @@ fn scan_of(graph: &Graph, set: Set) -> Option<&Scan> {
         node = input;
     }
     match &node.kind {
-        NodeKind::Scan(scan) if scan.lock.is_none() => Some(scan),
+        NodeKind::Scan(scan) if scan.lock.or(scan.lock_above).is_none() => Some(scan),
         _ => None,
     }
 }

@@ -19,13 +19,13 @@ mod skip;
 mod union;
 mod virtual_scan;
 
-use super::build::{Built, Planner, Want, put_in};
+use super::build::{Built, Planner, Want};
 use crate::catalog::Table;
 use crate::plan::choices::Rule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::safety::has_subquery;
-use crate::plan::{Bound, Expr, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SortKey};
+use crate::plan::{Bound, Expr, IndexSpan, Lock, Node, NodeKind, Scan};
 use access::{Order, Path, Wish};
 use quorate_base::LockWait;
 use quorate_types::error::Result;
@@ -65,8 +65,9 @@ impl Planner {
         let conjuncts = self.lift_constants(conjuncts)?;
         let TableSource { table, columns, .. } = &source;
         let holds = |conjunct: &Expr| !is_known_not_null(conjunct, table, columns);
+        let is_limited = want.limit.is_some() || source.lock.is_some() && want.expected.is_some();
         // A scan filters whole pages, but a call with effects must not reach the rows beyond a limit.
-        let is_later = |conjunct: &Expr| has_subquery(conjunct) || want.limit.is_some() && conjunct.is_volatile();
+        let is_later = |conjunct: &Expr| has_subquery(conjunct) || is_limited && conjunct.is_volatile();
         let (later, own): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().filter(holds).partition(is_later);
         let needed = Want::columns(want.columns.clone()).and_exprs(&later).columns;
         let local = source.ids();
@@ -187,11 +188,10 @@ impl Planner {
             filter: (!filter.is_empty()).then(|| Expr::and(filter)),
             reverse: path.reverse,
             ordered,
-            sort: Vec::new(),
             limit,
-            first: None,
-            fetch: path.fetch || (is_secondary && lock.is_some()),
-            lock,
+            fetch: path.fetch,
+            lock: None,
+            lock_above: lock,
             is_point: path.is_point,
             alias: shown,
             skip: None,
@@ -221,32 +221,6 @@ pub(super) fn is_known_not_null(conjunct: &Expr, table: &Table, columns: &[Col])
     !ty.is_row() && columns.iter().position(|col| col.id == *slot).is_some_and(|place| !table.columns[place].nullable)
 }
 
-/// The scan that locks the rows of `node` and gives them their order, and `keys` as it sees them: only rows that are wanted
-/// need to be locked then. There is none if something in between needs all rows or the keys are not its own.
-pub(super) fn locking_scan(node: &mut Node, mut keys: Vec<SortKey>) -> Option<(&mut Scan, Vec<SortKey>)> {
-    let width = node.types.len();
-    let is_beyond = |part: &Expr| matches!(part, Expr::Column { slot, .. } if *slot >= width);
-    if keys.iter().any(|key| key.expr.any(&mut |part| is_beyond(part))) {
-        return None;
-    }
-    match &mut node.kind {
-        NodeKind::Scan(scan) if scan.lock.is_some() => Some((scan, keys)),
-        NodeKind::Filter { input, .. } | NodeKind::Apply { input, .. } => locking_scan(input, keys),
-        NodeKind::Project { input, exprs } => {
-            keys.iter_mut().for_each(|key| put_in(&mut key.expr, exprs));
-            if keys.iter().any(|key| key.expr.is_volatile()) { None } else { locking_scan(input, keys) }
-        }
-        NodeKind::HashJoin { left, kind, .. }
-        | NodeKind::NestedLoop { left, kind, .. }
-        | NodeKind::LookupJoin { left, kind, .. }
-            if !matches!(kind, JoinKind::Right | JoinKind::Full) =>
-        {
-            locking_scan(left, keys)
-        }
-        _ => None,
-    }
-}
-
 /// The scan with its values in the wanted order, if none is wanted twice and it has no filter that would lose a column.
 pub(super) fn relaid(built: &Built, wanted: &[ColId]) -> Option<Built> {
     let NodeKind::Scan(scan) = &built.node.kind else { return None };
@@ -255,12 +229,15 @@ pub(super) fn relaid(built: &Built, wanted: &[ColId]) -> Option<Built> {
     }
     let slots: Vec<usize> =
         wanted.iter().map(|id| built.layout.iter().position(|known| known == id)).collect::<Option<_>>()?;
-    let own = || scan.filter.iter().chain(scan.sort.iter().map(|key| &key.expr));
-    if own().any(|expr| expr.any(&mut |part| matches!(part, Expr::Column { slot, .. } if !slots.contains(slot)))) {
+    if scan
+        .filter
+        .iter()
+        .any(|expr| expr.any(&mut |part| matches!(part, Expr::Column { slot, .. } if !slots.contains(slot))))
+    {
         return None;
     }
     let mut scan = scan.clone();
-    for expr in scan.filter.iter_mut().chain(scan.sort.iter_mut().map(|key| &mut key.expr)) {
+    if let Some(expr) = &mut scan.filter {
         expr.transform(&mut |part| {
             if let Expr::Column { slot, .. } = part
                 && let Some(place) = slots.iter().position(|known| known == slot)

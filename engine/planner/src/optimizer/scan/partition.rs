@@ -15,7 +15,7 @@ use crate::optimizer::build::{Built, Planner, Want, leaf};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::partition::Split;
 use crate::plan::safety::has_subquery;
-use crate::plan::{Expr, JoinKind, Node, NodeKind, SortKey};
+use crate::plan::{Expr, JoinKind, Node, NodeKind};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result};
 use std::collections::BTreeSet;
@@ -32,6 +32,8 @@ impl Planner {
         if want.order.iter().all(|(id, _)| source.columns.iter().any(|col| col.id == *id)) {
             below.columns.extend(want.order.iter().map(|(id, _)| *id));
             (below.order, below.limit) = (want.order.clone(), want.limit.clone().filter(|_| later.is_empty()));
+            // SKIP LOCKED reads the first rows, but can promise no limit.
+            below.expected = want.expected.filter(|_| source.lock.is_some());
         }
         // Each partition gives its nearest rows, and the sort above takes the best of all.
         let is_nearest = self.is_nearest_of(&want.order, |id| source.columns.iter().any(|col| col.id == id));
@@ -47,7 +49,7 @@ impl Planner {
             if gate == Expr::bool(false) {
                 continue;
             }
-            let rel = self.partition(&source, partition, &own, &below);
+            let rel = self.partition(&source, partition, &own);
             let built = self.build(rel, Vec::new(), &below)?;
             let built = self.first_nearest(built, &below.order, None)?;
             are_ordered &= access::satisfied(&built.order, &below.order);
@@ -89,7 +91,7 @@ impl Planner {
     }
 
     /// The rows of one partition that meet the conditions, under the column ids of its parent.
-    fn partition(&mut self, parent: &TableSource, table: &Arc<Table>, conjuncts: &[Expr], want: &Want) -> Rel {
+    fn partition(&mut self, parent: &TableSource, table: &Arc<Table>, conjuncts: &[Expr]) -> Rel {
         let places = table.places_in(&parent.table);
         let mut col = |(place, column): (&Option<usize>, &crate::catalog::Column)| match place {
             Some(place) => parent.columns[*place].clone(),
@@ -112,16 +114,7 @@ impl Planner {
         if !above.is_empty() {
             rel = Rel::Filter { input: Box::new(rel), predicate: Expr::and(above) };
         }
-        // Only the first rows of each partition are locked.
-        let (Some(limit), Some(_)) = (&want.limit, parent.lock) else { return rel };
-        let key = |&(id, descending): &(usize, bool)| {
-            let expr = parent.columns.iter().find(|col| col.id == id)?.expr();
-            Some(SortKey { expr, descending, nulls_first: descending })
-        };
-        if !want.order.is_empty() {
-            rel = Rel::Sort { input: Box::new(rel), keys: want.order.iter().filter_map(key).collect() };
-        }
-        Rel::Limit { input: Box::new(rel), limit: Some(limit.clone()), offset: None, ties: Vec::new() }
+        rel
     }
 }
 

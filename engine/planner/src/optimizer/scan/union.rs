@@ -32,9 +32,7 @@ impl Planner {
         best: &Path,
         want: &Want,
     ) -> Result<Option<Built>> {
-        // Only a single scan locks no more than its first rows.
-        let locks_first = source.lock.is_some() && self.rows_read(want).is_some();
-        if best.is_point || locks_first || !self.allows(Rule::IndexUnion) || conjuncts.iter().any(Expr::is_volatile) {
+        if best.is_point || !self.allows(Rule::IndexUnion) || conjuncts.iter().any(Expr::is_volatile) {
             return Ok(None);
         }
         let cost = |scans: &[(Path, Vec<Expr>)]| {

@@ -192,6 +192,7 @@ fn is_repeatable_with_operands(expr: &Expr) -> bool {
 fn has_effects(node: &mut Node) -> bool {
     let own = match &node.kind {
         NodeKind::Scan(scan) | NodeKind::LookupJoin { scan, .. } => scan.lock.is_some_and(|lock| lock.must_hold),
+        NodeKind::LockRows { locking, .. } => locking.marks.iter().any(|mark| mark.lock.must_hold),
         NodeKind::FunctionScan { args, .. } => args.iter().any(Expr::is_volatile),
         NodeKind::ProjectSet { functions, .. } => functions.iter().flat_map(|(_, args)| args).any(Expr::is_volatile),
         NodeKind::Values { rows } => rows.iter().flatten().any(Expr::is_volatile),

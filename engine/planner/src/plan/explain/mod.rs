@@ -21,7 +21,6 @@ use super::{Ddl, Delete, Expr, Insert, Node, NodeKind, Plan, PlanBody, Scan, Sor
 use crate::parser::{ExplainFormat, ExplainOptions};
 use actual::{Actual, Actuals};
 use estimate::Estimate;
-use quorate_base::{LockMode, LockWait};
 use quorate_types::meter;
 use quorate_types::stack::descend;
 use show::{Names, show, show_index_condition};
@@ -325,6 +324,9 @@ impl Text<'_> {
                 let values = (values.as_slice(), &Names::default());
                 self.fact("Hash Cond", equalities((keys, &Names::of(input)), values, outer));
             }
+            NodeKind::LockRows { locking, .. } => {
+                self.facts("Locks", locking.marks.iter().map(|mark| format!("{} {}", mark.alias, mark.lock)).collect());
+            }
             NodeKind::Sort { input, keys, .. } => {
                 self.facts("Sort Key", sort_keys(keys, &Names::of(input), outer));
             }
@@ -415,9 +417,6 @@ impl Text<'_> {
         if let Some(filter) = &scan.filter {
             self.fact("Filter", show(filter, &Names::of_scan(scan), outer));
         }
-        if !scan.sort.is_empty() {
-            self.facts("Sort Key", sort_keys(&scan.sort, &Names::of_scan(scan), outer));
-        }
         if let Some(skip) = &scan.skip {
             let (rows, columns) = (show(&skip.rows, &Names::default(), outer), skip.columns);
             self.fact("Skip", format!("after {rows} with the same first {columns} of the key"));
@@ -426,20 +425,7 @@ impl Text<'_> {
             self.fact("Limit", show(limit, &Names::default(), outer));
         }
         if let Some(lock) = scan.lock {
-            let mode = match lock.mode {
-                LockMode::Update => "FOR UPDATE",
-                LockMode::NoKeyUpdate => "FOR NO KEY UPDATE",
-                LockMode::Share => "FOR SHARE",
-                LockMode::KeyShare => "FOR KEY SHARE",
-            };
-            let wait = match lock.wait {
-                LockWait::Wait => "",
-                LockWait::NoWait => " NOWAIT",
-                LockWait::SkipLocked => " SKIP LOCKED",
-            };
-            let first = scan.first.as_ref().map(|first| show(first, &Names::default(), outer));
-            let first = first.map_or_else(String::new, |first| format!(", {first} at first"));
-            self.fact("Lock", format!("{mode}{wait}{first}"));
+            self.fact("Lock", lock.to_string());
         }
     }
 }
@@ -465,6 +451,7 @@ fn plain_name(kind: &NodeKind) -> String {
         NodeKind::Window { .. } => "WindowAgg".into(),
         NodeKind::Sort { limit: Some(_), .. } => "Top-N Sort".into(),
         NodeKind::Sort { .. } => "Sort".into(),
+        NodeKind::LockRows { .. } => "LockRows".into(),
         NodeKind::Limit { .. } => "Limit".into(),
         NodeKind::Probe { .. } => "Hash Probe".into(),
         NodeKind::Distinct { .. } => "Unique".into(),

@@ -27,6 +27,7 @@ impl Names {
             }
             NodeKind::Filter { input, .. }
             | NodeKind::Sort { input, .. }
+            | NodeKind::LockRows { input, .. }
             | NodeKind::Limit { input, .. }
             | NodeKind::Distinct { input, .. }
             | NodeKind::Memoize { input, .. }

@@ -1,0 +1,271 @@
+//! `LockRows`: locks the stored rows that its input rows were made of, and no more of them than the nodes above read.
+//!
+//! The input has read a row without a lock, so another transaction may have changed it since:
+//!
+//! ```text
+//!   READ COMMITTED    the statement starts again
+//!   REPEATABLE READ   40001
+//!   SERIALIZABLE      the input runs again at a newer S if no row has come out yet, and 40001 otherwise
+//! ```
+//! The reads of SKIP LOCKED do not keep S from moving. The input runs again for the first row that has changed; later ones are
+//! skipped as if they were still locked, since busy workers would otherwise never get ahead of each other.
+//!
+//! Invariant: a row that comes out was computed from the values that its stored rows have under their locks.
+
+use super::scan::{has_moved, hold, lock_request, locks_rows};
+use super::subquery::is_repeatable;
+use super::{BATCH, Operator};
+use crate::Row;
+use crate::catalog::enter_partition;
+use crate::eval::{Context, Env};
+use crate::keys::ScanLayout;
+use crate::program::{Step, Tree};
+use bytes::Bytes;
+use quorate_planner::plan::partition::Route;
+use quorate_planner::plan::{LockRows, MarkedLeaf, RowMark, is_identical};
+use quorate_txn::{Error as TxnError, LockWait, Reliance, RetryReason};
+use quorate_types::error::{Error, Result};
+use quorate_types::{Value, interrupt, stack};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// A caller that may stop at any row gets one more locked at once for every so many that it has taken.
+const TAKEN_PER_SPARE: u64 = 8;
+/// Runs of the input at most. Each keeps the locks of those before, so the second usually succeeds.
+const MOST_RUNS: usize = 16;
+/// Requests that are sent one after the other for the sake of ORDER BY. Later ones go to all ranges at once.
+const MOST_IN_ORDER: usize = 1_024;
+
+/// The rows to lock at once for a caller that has `taken` some, and may stop at any row.
+pub(super) fn on_demand(taken: u64) -> u64 {
+    (taken / TAKEN_PER_SPARE).max(1)
+}
+
+/// State of `LockRows`.
+pub struct LockOperator {
+    tree: Arc<Tree>,
+    input: Operator,
+    /// Rows of the input that are not locked yet.
+    rest: std::vec::IntoIter<Row>,
+    /// The rows that the nodes above read at first.
+    wanted: Option<u64>,
+    returned: u64,
+    /// The requests that may still be spent on keeping the order.
+    in_order: usize,
+    /// The partitions whose gates are passed.
+    entered: BTreeSet<u32>,
+    /// The last lock has failed, because S could not move past a change of a row that was read.
+    is_outdated: bool,
+    /// This run of the input has given a row that was skipped for its newer version.
+    has_skipped_newer: bool,
+    has_begun: bool,
+}
+
+/// Stored rows of one table or partition that are locked together.
+#[derive(Default)]
+struct Group {
+    leaf: usize,
+    keys: Vec<Vec<u8>>,
+    /// For each key, the positions of the input rows that were made of it.
+    rows: Vec<Vec<usize>>,
+}
+
+impl LockOperator {
+    /// An operator that has not started.
+    pub fn new(tree: Arc<Tree>) -> LockOperator {
+        LockOperator {
+            input: Operator::new(&tree.inputs[0]),
+            tree,
+            rest: Default::default(),
+            wanted: None,
+            returned: 0,
+            in_order: 0,
+            entered: BTreeSet::new(),
+            is_outdated: false,
+            has_skipped_newer: false,
+            has_begun: false,
+        }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.wanted = Some(rows as u64);
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let tree = self.tree.clone();
+        let Step::LockRows(locking, layouts) = &tree.step else { return Ok(None) };
+        if std::mem::replace(&mut self.has_begun, true) {
+            return self.next_locked(locking, layouts, false, context).await;
+        }
+        if let Some(limit) = &locking.limit {
+            self.wanted = context.env.look(limit, &[])?.as_i64().map(|limit| limit.max(0) as u64);
+        }
+        self.in_order = if locking.is_ordered { MOST_IN_ORDER } else { 0 };
+        let input = &tree.inputs[0];
+        let mut runs = if is_repeatable(input) && !keeps_rows(input) { MOST_RUNS } else { 1 };
+        loop {
+            let stops_at_newer = runs == MOST_RUNS;
+            runs -= 1;
+            if let Some(wanted) = self.wanted {
+                self.input.expect(usize::try_from(wanted).unwrap_or(BATCH));
+            }
+            let saved = if runs > 0 { context.txn.save_reads() } else { None };
+            match (self.next_locked(locking, layouts, stops_at_newer, context).await, saved) {
+                (Err(_), Some(saved)) if self.is_outdated => context.txn.advance_from(saved).await?,
+                // A worker must not find its queue empty because the jobs have changed.
+                (Ok(None), _) if runs > 0 && self.has_skipped_newer => {}
+                (rows, _) => return rows,
+            }
+            (self.input, self.rest) = (Operator::new(input), Default::default());
+            (self.is_outdated, self.has_skipped_newer) = (false, false);
+        }
+    }
+
+    /// The next rows of this run of the input. With `stops_at_newer`, the run ends at a row that has changed.
+    async fn next_locked(
+        &mut self,
+        locking: &LockRows,
+        layouts: &[Vec<ScanLayout>],
+        stops_at_newer: bool,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<Row>>> {
+        loop {
+            if self.rest.len() == 0 {
+                let Some(batch) = self.input.next(context).await? else { return Ok(None) };
+                self.rest = batch.into_iter();
+            }
+            let most = match self.wanted {
+                Some(wanted) if wanted > self.returned => wanted - self.returned,
+                Some(wanted) => on_demand(self.returned - wanted),
+                None if context.env.row_by_row && locking.marks[0].lock.must_hold => on_demand(self.returned),
+                None => u64::MAX,
+            };
+            let mut rows: Vec<Option<Row>> =
+                self.rest.by_ref().take(most.min(BATCH as u64) as usize).map(Some).collect();
+            for (mark, layouts) in locking.marks.iter().zip(layouts) {
+                for group in self.groups(locking, (mark, layouts), &rows, context).await? {
+                    self.lock(&mark.leaves[group.leaf], &layouts[group.leaf], &group, &mut rows, context).await?;
+                }
+            }
+            if stops_at_newer && self.has_skipped_newer {
+                return Ok(None);
+            }
+            let rows: Vec<Row> = rows.into_iter().flatten().collect();
+            self.returned += rows.len() as u64;
+            if !rows.is_empty() {
+                return Ok(Some(rows));
+            }
+        }
+    }
+
+    /// The stored rows of a marked table that `rows` need locked, in the order of the requests.
+    async fn groups(
+        &mut self,
+        locking: &LockRows,
+        (mark, layouts): (&RowMark, &[ScanLayout]),
+        rows: &[Option<Row>],
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Group>> {
+        let (mut groups, mut last_range) = (Vec::<Group>::new(), None);
+        let (mut of_leaf, mut of_key) = (BTreeMap::new(), BTreeMap::<Vec<u8>, (usize, usize)>::new());
+        for (at, row) in rows.iter().enumerate() {
+            interrupt::turn(1).await?;
+            let Some(row) = row.as_ref().filter(|row| !row[mark.witness].is_null()) else { continue };
+            if let Some(condition) = &locking.condition
+                && !context.holds(condition, row).await?
+            {
+                continue;
+            }
+            let leaf = leaf_of(&mark.route, row, context.env)?;
+            if !locks_rows(&mark.leaves[leaf].scan, context) {
+                break;
+            }
+            let key = key_of(&mark.leaves[leaf], &layouts[leaf], row);
+            if let Some(&(group, place)) = of_key.get(&key) {
+                groups[group].rows[place].push(at);
+                continue;
+            }
+            // A range locks its keys in order, but several ranges are asked at once.
+            if self.in_order > 0 && mark.lock.wait == LockWait::Wait {
+                let range = (leaf, context.client.router().locate(&key).await?.descriptor.id);
+                if last_range.replace(range) != Some(range) {
+                    self.in_order -= 1;
+                    of_leaf.clear();
+                }
+            }
+            let group = *of_leaf.entry(leaf).or_insert_with(|| {
+                groups.push(Group { leaf, ..Group::default() });
+                groups.len() - 1
+            });
+            of_key.insert(key.clone(), (group, groups[group].keys.len()));
+            groups[group].keys.push(key);
+            groups[group].rows.push(vec![at]);
+        }
+        Ok(groups)
+    }
+
+    /// Locks a group, and takes those out of `rows` that must not come out.
+    async fn lock(
+        &mut self,
+        leaf: &MarkedLeaf,
+        layout: &ScanLayout,
+        group: &Group,
+        rows: &mut [Option<Row>],
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        let scan = &leaf.scan;
+        if scan.table.partition_of.is_some() && self.entered.insert(scan.table.id.0) {
+            enter_partition(context.txn, context.env, &scan.table, Reliance::Lock).await?;
+        }
+        let values = context.reader().get_many_columns(&group.keys, lock_request(scan.lock), &layout.used).await;
+        self.is_outdated = matches!(values, Err(TxnError::Retry(RetryReason::ReadConflict)));
+        let may_differ = scan.skips_locked() && has_moved(context);
+        for ((key, places), value) in group.keys.iter().zip(&group.rows).zip(values?) {
+            let is_held = value.is_some() && hold(scan, key, context)?;
+            for at in places {
+                let is_newer = match (&value, &rows[*at]) {
+                    (Some(value), Some(row)) if may_differ => differs(leaf, layout, value, row)?,
+                    _ => false,
+                };
+                self.has_skipped_newer |= is_newer;
+                if is_newer || !is_held {
+                    rows[*at] = None;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn leaf_of(mut route: &Route, row: &[Value], env: &Env) -> Result<usize> {
+    loop {
+        match route {
+            Route::Leaf(leaf) => return Ok(*leaf),
+            Route::Split(split, ways) => {
+                // A stored row must be found without the right to call the functions of its key.
+                let key = env.execute_if(false, || env.eval_all(&split.keys, row))?;
+                let way = split.partitioning.route(&key).and_then(|place| ways.get(place));
+                route = way.ok_or_else(|| Error::internal("a row to lock is in no partition"))?;
+            }
+        }
+    }
+}
+
+fn key_of(leaf: &MarkedLeaf, layout: &ScanLayout, row: &[Value]) -> Vec<u8> {
+    let values: Row = leaf.slots[..layout.index.columns.len()].iter().map(|slot| row[*slot].clone()).collect();
+    layout.index.prefix_key(&values)
+}
+
+/// Whether a stored row has other values than those that `row` was made of.
+fn differs(leaf: &MarkedLeaf, layout: &ScanLayout, stored: &Bytes, row: &[Value]) -> Result<bool> {
+    let stored = layout.decode_row(stored)?;
+    Ok(layout.row_columns.iter().any(|(_, at, ty)| !is_identical(&stored[*at], &row[leaf.slots[*at]], ty)))
+}
+
+/// Whether rows that a tree reads outlive its operators, so that a second run would not read them again.
+fn keeps_rows(tree: &Tree) -> bool {
+    matches!(tree.step, Step::CteScan(_) | Step::Probe(..) | Step::HashJoin { reuse: true, .. })
+        || tree.inputs.iter().any(|input| stack::deeper(|| keeps_rows(input)))
+}

@@ -1,0 +1,162 @@
+//! Reads by primary key that lock only the rows that they return.
+//!
+//! ```text
+//!   one key     lock and read in one request; release the lock if the row fails the filter
+//!   many keys   look at the rows; lock those that pass, and check them again
+//! ```
+//! Below SERIALIZABLE, a statement does not wait for a row that is missing from its snapshot, or fails the filter there.
+//! SERIALIZABLE validates its reads. So it waits for a single row whatever that holds, and locks a missing key: either spares
+//! it a conflict.
+
+use super::{hold, lock_request, passes, take_row};
+use crate::Row;
+use crate::eval::{Calls, Context};
+use crate::keys::ScanLayout;
+use bytes::Bytes;
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::Scan;
+use quorate_txn::{Columns, Error as TxnError, Isolation, LockWait};
+use quorate_types::error::Result;
+
+/// Takes a row, with the position of its key.
+type Sink<'s> = &'s mut (dyn FnMut(usize, Row) + Send);
+
+/// Whether one read with the scan's lock is all that its keys need.
+pub fn is_plain(scan: &Scan, context: &Context<'_>) -> bool {
+    match scan.lock {
+        Some(_) => scan.filter.is_none() && matches!(context.txn.isolation(), Isolation::Serializable),
+        None => scan.lock_above.is_none() || !scan.skips_locked(),
+    }
+}
+
+/// The values of `keys`, without the scan's lock.
+pub async fn read_unlocked(
+    scan: &Scan,
+    keys: &[Vec<u8>],
+    columns: &Columns,
+    context: &mut Context<'_>,
+) -> Result<Vec<Option<Bytes>>> {
+    match scan.skips_locked() {
+        true => Ok(context.reader().look_at_many(keys, columns).await?),
+        false => context.get_rows(keys, None, columns).await,
+    }
+}
+
+/// The row of `key`, if it passes the filter.
+pub async fn read_one(scan: &Scan, layout: &ScanLayout, key: Vec<u8>, context: &mut Context<'_>) -> Result<Vec<Row>> {
+    let mut rows = Vec::new();
+    let found = match lock_first(scan, layout, &key, &mut rows, context).await? {
+        Some(found) => found,
+        None => Box::pin(read_many(scan, layout, &[key], &mut |_, row| rows.push(row), context)).await?,
+    };
+    context.env.facts.state.activity.scanned(scan, 1, found);
+    Ok(rows)
+}
+
+/// Locks a row before it is known to pass, and adds it to `rows` if it does. Returns the number of stored rows, or `None` if
+/// the row must be looked at first.
+async fn lock_first(
+    scan: &Scan,
+    layout: &ScanLayout,
+    key: &[u8],
+    rows: &mut Vec<Row>,
+    context: &mut Context<'_>,
+) -> Result<Option<usize>> {
+    // A volatile filter may take locks of its own, which the release would include.
+    let is_pure = scan.filter.as_ref().is_none_or(|filter| !filter.is_volatile() && !filter.calls_routine());
+    let Some(lock) = scan.lock.filter(|_| is_pure) else { return Ok(None) };
+    let is_serializable = matches!(context.txn.isolation(), Isolation::Serializable);
+    let wait = if lock.wait == LockWait::Wait && !is_serializable { LockWait::NoWait } else { lock.wait };
+    let mark = context.txn.mark();
+    let value = match context.reader().get_columns(key, Some((lock.mode, wait)), &layout.used).await {
+        Err(TxnError::LockNotAvailable { .. }) => return Ok(None),
+        value => value?,
+    };
+    let Some(value) = value else {
+        if !is_serializable {
+            context.txn.unlock_since(mark).await;
+        }
+        return Ok(Some(0));
+    };
+    context.count_entries(1);
+    match take_row(scan, layout, (key, &value), context).await? {
+        Some(row) => rows.push(row),
+        None if is_last_read(context) => {}
+        None => context.txn.unlock_key(key, mark).await,
+    }
+    Ok(Some(1))
+}
+
+/// Whether the transaction consists of one scan, so that its end releases the locks at once.
+fn is_last_read(context: &Context<'_>) -> bool {
+    let (env, program) = (&*context.env, context.program);
+    let is_one_scan = program.init.is_empty()
+        && program.ctes.is_empty()
+        && program.source.as_ref().is_some_and(|source| source.inputs.is_empty());
+    is_one_scan && env.is_alone && env.nesting.depth == 0 && env.nesting.calls == Calls::None
+}
+
+/// Gives the rows of `keys` that pass the filter to `sink`, in order. Returns the number of stored rows.
+pub async fn read_many(
+    scan: &Scan,
+    layout: &ScanLayout,
+    keys: &[Vec<u8>],
+    sink: Sink<'_>,
+    context: &mut Context<'_>,
+) -> Result<usize> {
+    let is_plain = is_plain(scan, context);
+    let values = match is_plain {
+        true => context.get_rows(keys, lock_request(scan.lock), &layout.used).await?,
+        false => context.reader().look_at_many(keys, &layout.used).await?,
+    };
+    let found = values.iter().flatten().count();
+    context.count_entries(found);
+    if !is_plain && scan.lock.is_some() {
+        return boxed(|| lock_passing(scan, layout, (keys, values), sink, context)).await.map(|()| found);
+    }
+    for (at, value) in values.into_iter().enumerate() {
+        if let Some(value) = value
+            && let Some(row) = take_row(scan, layout, (&keys[at], &value), context).await?
+        {
+            sink(at, row);
+        }
+    }
+    Ok(found)
+}
+
+/// Locks those of the rows that were looked at which pass the filter, and gives `sink` the ones that still do.
+async fn lock_passing(
+    scan: &Scan,
+    layout: &ScanLayout,
+    (keys, seen): (&[Vec<u8>], Vec<Option<Bytes>>),
+    sink: Sink<'_>,
+    context: &mut Context<'_>,
+) -> Result<()> {
+    let is_validated = !scan.skips_locked() && context.txn.isolation() != Isolation::ReadCommitted;
+    if is_validated && scan.filter.as_ref().is_some_and(|filter| filter.is_volatile()) {
+        // The filter may move S, which must not pass a change of the rows that it drops.
+        context.get_rows(keys, None, &layout.used).await?;
+    }
+    let (mut places, mut passing, mut dropped) = (Vec::new(), Vec::new(), Vec::new());
+    for (at, value) in seen.iter().enumerate() {
+        if let Some(value) = value
+            && (scan.filter.is_none() || passes(scan, &layout.decode_row(value)?, context).await?)
+        {
+            places.push(at);
+            passing.push(keys[at].clone());
+        } else if is_validated {
+            dropped.push(keys[at].clone());
+        }
+    }
+    // Only the dropped rows enter the read set before the wait, so S may move past the holders of the others.
+    context.get_rows(&dropped, None, &layout.used).await?;
+    let locked = context.get_rows(&passing, lock_request(scan.lock), &layout.used).await?;
+    for (at, value) in places.into_iter().zip(locked) {
+        let Some(stored) = &value else { continue };
+        let row = layout.decode_row(stored)?;
+        if (value == seen[at] || passes(scan, &row, context).await?) && hold(scan, &keys[at], context)? {
+            sink(at, row);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,252 @@
+//! Row locks: a row is locked when the statement returns or changes it.
+//!
+//! ```text
+//!   Limit ── LockRows ── Sort ── Join ── Scan      in general: the rows carry their keys up to LockRows
+//!   Limit ── Scan with Lock                        where no operator drops or reorders the scan's rows
+//! ```
+//! The second form saves a request, and reads the newest version of a row in the first place.
+//!
+//! Invariant: both forms lock the same rows.
+
+use super::build::{Built, Planner, Want};
+use super::scan::access;
+use crate::catalog::Table;
+use crate::plan::logical::{Col, ColId, Rel, collect_columns, columns_of, renumber};
+use crate::plan::partition::Route;
+use crate::plan::safety::has_subquery;
+use crate::plan::{Expr, JoinKind, Lock, LockRows, MarkedLeaf, Node, NodeKind, RowMark, Scan};
+use quorate_base::LockWait;
+use quorate_types::error::{Error, Result};
+use quorate_types::meter;
+use quorate_types::stack::descend;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// A table of FROM that has a lock.
+struct Marked {
+    table: Arc<Table>,
+    columns: Vec<Col>,
+    alias: String,
+    lock: Lock,
+}
+
+impl Marked {
+    /// The ids of the columns of the table itself, or of one of its partitions.
+    fn ids_of(&self, table: &Table) -> Vec<Option<ColId>> {
+        if table.id == self.table.id {
+            return self.columns.iter().map(|col| Some(col.id)).collect();
+        }
+        meter::step(table.columns.len());
+        table.places_in(&self.table).into_iter().map(|place| Some(self.columns[place?].id)).collect()
+    }
+}
+
+impl Planner {
+    pub(super) fn lock(
+        &mut self,
+        input: Rel,
+        condition: Option<Expr>,
+        conjuncts: Vec<Expr>,
+        want: &Want,
+    ) -> Result<Built> {
+        let mut tables = Vec::new();
+        marked_tables(&input, &mut tables);
+        if tables.is_empty() {
+            return self.build(input, conjuncts, want);
+        }
+        let skips = tables.iter().any(|marked| marked.lock.wait == LockWait::SkipLocked);
+        let limit = want.limit.clone().filter(|_| !skips);
+        let mut below =
+            Want { limit, expected: self.rows_read(want), skipped: 0.0, ..want.clone() }.and_exprs(&condition);
+        let carried = self.carried(&tables, (&input, &conjuncts), want);
+        let may_push = tables.len() == 1 && condition.is_none();
+        // A scan that locks by itself need not decode the carried columns.
+        if may_push && !carried.is_subset(&below.columns) && is_plain(&input) && !conjuncts.iter().any(has_subquery) {
+            let (mut built, rules) =
+                self.on_trial(|planner| planner.build(input.clone(), conjuncts.clone(), &below))?;
+            if lock_in_scans(&mut built, want) {
+                self.fired = self.fired.union(rules);
+                return Ok(built);
+            }
+        }
+        below.columns.extend(&carried);
+        let is_ordered = matches!(input, Rel::Sort { .. });
+        let mut built = self.build(input, conjuncts, &below)?;
+        if may_push && lock_in_scans(&mut built, want) {
+            return Ok(built);
+        }
+        let locking = Arc::new(LockRows {
+            marks: tables.iter().map(|marked| self.row_mark(marked, &carried, &built.layout)).collect::<Result<_>>()?,
+            condition: condition.map(|condition| self.slots(condition, &built.layout)).transpose()?,
+            limit: want.limit.clone().filter(|_| has_order(&built, want)),
+            is_ordered,
+        });
+        let (types, rows) = (built.node.types.clone(), built.node.rows);
+        built.node = Node { kind: NodeKind::LockRows { input: Box::new(built.node), locking }, types, rows };
+        Ok(built)
+    }
+
+    /// The columns that `LockRows` needs: those that find a stored row, and with SKIP LOCKED all that the query reads of it.
+    fn carried(&self, tables: &[Marked], (input, conjuncts): (&Rel, &[Expr]), want: &Want) -> BTreeSet<ColId> {
+        let (mut carried, mut compared) = (BTreeSet::new(), Vec::new());
+        for marked in tables {
+            let mut open = vec![&marked.table];
+            while let Some(table) = open.pop() {
+                let (ids, mut places) = (marked.ids_of(table), table.key_places(&table.primary));
+                if let Some((split, partitions)) = self.splits.get(&table.id).map(|known| &**known) {
+                    places.extend(split.keys.iter().flat_map(columns_of));
+                    open.extend(partitions);
+                }
+                carried.extend(places.into_iter().filter_map(|place| ids[place]));
+            }
+            if marked.lock.wait == LockWait::SkipLocked {
+                compared.extend(marked.columns.iter().map(|col| col.id));
+            }
+        }
+        if !compared.is_empty() {
+            let mut read = Want::columns(want.columns.clone()).and_exprs(conjuncts).columns;
+            input.walk(&mut |rel| rel.own_exprs(&mut |expr| collect_columns(expr, &mut read)));
+            carried.extend(compared.into_iter().filter(|id| read.contains(id)));
+        }
+        carried
+    }
+
+    fn row_mark(&self, marked: &Marked, carried: &BTreeSet<ColId>, layout: &[ColId]) -> Result<RowMark> {
+        let slot_of = |id: ColId| carried.get(&id).and_then(|id| layout.iter().position(|known| known == id));
+        let key = marked.table.key_places(&marked.table.primary);
+        let witness = key.first().and_then(|place| slot_of(marked.columns[*place].id)).ok_or_else(no_key)?;
+        let mut leaves = Vec::new();
+        let route = self.route_of(&marked.table, marked, &slot_of, &mut leaves)?;
+        Ok(RowMark { alias: marked.alias.clone(), lock: marked.lock, witness, route, leaves })
+    }
+
+    /// The way from `table` to the tables that store its rows, which are added to `leaves`.
+    fn route_of(
+        &self,
+        table: &Arc<Table>,
+        marked: &Marked,
+        slot_of: &dyn Fn(ColId) -> Option<usize>,
+        leaves: &mut Vec<MarkedLeaf>,
+    ) -> Result<Route> {
+        let slots: Vec<Option<usize>> = marked.ids_of(table).into_iter().map(|id| slot_of(id?)).collect();
+        if let Some((split, partitions)) = self.splits.get(&table.id).map(|known| &**known) {
+            let mut split = split.clone();
+            split.keys.iter_mut().for_each(|key| renumber(key, &|place| slots[place].unwrap_or(place)));
+            let routes = partitions.iter().map(|table| descend(|| self.route_of(table, marked, slot_of, leaves)));
+            return Ok(Route::Split(split, routes.collect::<Result<_>>()?));
+        }
+        let key = table.key_places(&table.primary);
+        let others = (0..slots.len()).filter(|place| slots[*place].is_some() && !key.contains(place));
+        let columns: Vec<usize> = key.iter().copied().chain(others).collect();
+        let slots = columns.iter().map(|place| slots[*place].ok_or_else(no_key)).collect::<Result<_>>()?;
+        meter::keep(size_of::<MarkedLeaf>() + 2 * size_of_val(columns.as_slice()));
+        leaves.push(MarkedLeaf { scan: read_by_key(table, columns, marked.lock), slots });
+        Ok(Route::Leaf(leaves.len() - 1))
+    }
+}
+
+fn no_key() -> Error {
+    Error::internal("the key of a row to lock is not at hand")
+}
+
+fn read_by_key(table: &Arc<Table>, columns: Vec<usize>, lock: Lock) -> Scan {
+    Scan {
+        table: table.clone(),
+        index: table.primary.id,
+        spans: Vec::new(),
+        columns,
+        filter: None,
+        reverse: false,
+        ordered: false,
+        limit: None,
+        fetch: false,
+        lock: Some(lock),
+        lock_above: None,
+        is_point: true,
+        alias: None,
+        skip: None,
+        search: None,
+        nearest: None,
+        cost: 0.0,
+        table_rows: None,
+    }
+}
+
+/// Collects the tables with a lock that no `Rel::Lock` in `rel` takes.
+fn marked_tables(rel: &Rel, found: &mut Vec<Marked>) {
+    match rel {
+        Rel::Table { table, columns, alias, lock: Some(lock), .. } => {
+            found.push(Marked { table: table.clone(), columns: columns.clone(), alias: alias.clone(), lock: *lock });
+        }
+        Rel::Lock { .. } => {}
+        _ => rel.inputs(&mut |input| marked_tables(input, found)),
+    }
+}
+
+/// Whether a relation reads one table and makes no init plan, so that it can be planned twice.
+fn is_plain(rel: &Rel) -> bool {
+    let mut plain = matches!(rel, Rel::Table { .. } | Rel::Filter { .. } | Rel::Extend { .. } | Rel::Sort { .. });
+    rel.own_exprs(&mut |expr| plain = plain && !has_subquery(expr));
+    rel.inputs(&mut |input| plain = plain && is_plain(input));
+    plain
+}
+
+fn has_order(built: &Built, want: &Want) -> bool {
+    want.order.is_empty() || access::satisfied(&built.order, &want.order)
+}
+
+/// Leaves the locks to the scans, if those can lock exactly the wanted rows.
+fn lock_in_scans(built: &mut Built, want: &Want) -> bool {
+    let reads_all = want.limit.is_none() && want.expected.is_none() || !has_order(built, want);
+    let limit = want.limit.as_ref().filter(|_| !reads_all);
+    let mut scans = Vec::new();
+    if !passes_all(&mut built.node, reads_all, &mut scans) {
+        return false;
+    }
+    let stops_in_time = reads_all || matches!(&scans[..], [only] if only.is_point || limit.is_some());
+    if !stops_in_time {
+        return false;
+    }
+    for scan in scans {
+        scan.lock = scan.lock_above.take();
+        scan.fetch |= scan.index != scan.table.primary.id;
+        scan.limit = limit.cloned();
+    }
+    true
+}
+
+/// Whether each row of the marked table's scans comes out of `node`. Unless there is only one row, they must keep their order,
+/// and come exactly once if the nodes above may stop early. Collects these scans.
+fn passes_all<'n>(node: &'n mut Node, reads_all: bool, scans: &mut Vec<&'n mut Scan>) -> bool {
+    let (mut open, mut needs_point) = (vec![node], false);
+    while let Some(node) = open.pop() {
+        needs_point |= !reads_all && matches!(node.kind, NodeKind::HashJoin { .. } | NodeKind::LookupJoin { .. });
+        match &mut node.kind {
+            NodeKind::Scan(scan) => scans.push(scan),
+            NodeKind::Project { input, .. } => open.push(input),
+            NodeKind::Filter { input, predicate } => {
+                if predicate.is_volatile() || !columns_of(predicate).is_empty() {
+                    return false;
+                }
+                open.push(input);
+            }
+            NodeKind::Append { inputs } => open.extend(inputs),
+            NodeKind::Sort { input, .. } => {
+                needs_point = true;
+                open.push(input);
+            }
+            NodeKind::HashJoin { left, kind: JoinKind::Left, .. } => open.push(left),
+            // A look-up reads ahead, which only a change can afford: a cursor may not fetch all its rows.
+            NodeKind::LookupJoin { left, scan, kind, filter } => match (scan.lock_above, *kind, filter) {
+                (Some(Lock { must_hold: false, .. }), JoinKind::Inner | JoinKind::Left, None) if !needs_point => {
+                    scans.push(scan)
+                }
+                (None, JoinKind::Left, _) => open.push(left),
+                _ => return false,
+            },
+            _ => return false,
+        }
+    }
+    scans.iter().all(|scan| scan.lock_above.is_some())
+        && (!needs_point || matches!(&scans[..], [only] if only.is_point))
+}

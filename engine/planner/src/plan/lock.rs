@@ -1,0 +1,66 @@
+//! Row locks in a plan: their modes, and the operator that takes them above joins, filters and sorts.
+
+use super::partition::Route;
+use super::{Expr, Scan};
+use quorate_base::{LockMode, LockWait};
+
+/// FOR UPDATE or FOR SHARE, or the locks of UPDATE and DELETE.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Lock {
+    /// The strength of the lock.
+    pub mode: LockMode,
+    /// The behaviour when the row is already locked.
+    pub wait: LockWait,
+    /// Whether the transaction fails if the lock was lost and the row has changed. A row that is locked to be written
+    /// does not need this, since its write is validated anyway.
+    pub must_hold: bool,
+}
+
+impl std::fmt::Display for Lock {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self.mode {
+            LockMode::Update => "FOR UPDATE",
+            LockMode::NoKeyUpdate => "FOR NO KEY UPDATE",
+            LockMode::Share => "FOR SHARE",
+            LockMode::KeyShare => "FOR KEY SHARE",
+        })?;
+        f.write_str(match self.wait {
+            LockWait::Wait => "",
+            LockWait::NoWait => " NOWAIT",
+            LockWait::SkipLocked => " SKIP LOCKED",
+        })
+    }
+}
+
+/// The details of [`super::NodeKind::LockRows`]. Expressions and slots are over its input row.
+#[derive(Debug)]
+pub struct LockRows {
+    pub marks: Vec<RowMark>,
+    /// Rows for which it is not true pass without a lock.
+    pub condition: Option<Expr>,
+    /// The most rows that the nodes above read.
+    pub limit: Option<Expr>,
+    /// The query has ORDER BY, by which applications avoid deadlocks.
+    pub is_ordered: bool,
+}
+
+/// A table of FROM whose rows are locked.
+#[derive(Debug)]
+pub struct RowMark {
+    pub alias: String,
+    pub lock: Lock,
+    /// A slot that is NULL exactly where an outer join has found no row of the table.
+    pub witness: usize,
+    /// The way to the one of `leaves` that stores a row.
+    pub route: Route,
+    pub leaves: Vec<MarkedLeaf>,
+}
+
+/// A table or partition that stores rows of a [`RowMark`].
+#[derive(Debug)]
+pub struct MarkedLeaf {
+    /// The locking read by primary key; it has no spans.
+    pub scan: Scan,
+    /// The slot of each column of `scan`. Those of the primary key come first.
+    pub slots: Vec<usize>,
+}

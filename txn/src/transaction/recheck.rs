@@ -1,0 +1,59 @@
+//! Taking back a read or a lock of which a statement has made no use.
+//!
+//! A query that locks above its joins reads a row before it waits for it. At SERIALIZABLE, that read would keep S from moving
+//! past the holder's commit. So the query forgets its reads, and makes them again.
+//!
+//! Invariant: nothing that was computed from a forgotten read is shown, written or cached.
+
+use super::handle::Transaction;
+use super::known::Known;
+use super::options::Mark;
+use super::reads::ReadSet;
+use super::release::unlock;
+use crate::api::Request;
+use crate::error::Result;
+use quorate_storage::Span;
+
+/// The most keys and spans of a read set that is copied.
+const MOST_SAVED: usize = 1_024;
+
+/// The reads of a transaction up to some moment.
+#[derive(Debug)]
+pub struct SavedReads {
+    reads: ReadSet,
+    observed: usize,
+}
+
+impl Transaction {
+    /// The reads so far; `None` if the transaction validates none, or has too many to copy.
+    pub fn save_reads(&self) -> Option<SavedReads> {
+        let observed = self.watch.as_ref().map_or(0, |watch| watch.seen.reads.len());
+        (self.notes_reads() && self.reads.len() <= MOST_SAVED)
+            .then(|| SavedReads { reads: self.reads.clone(), observed })
+    }
+
+    /// Forgets the reads since `saved`, and moves S up to now. Nothing may have been written since.
+    ///
+    /// # Errors
+    /// As [`Transaction::advance`].
+    #[crate::boxed]
+    pub async fn advance_from(&mut self, saved: SavedReads) -> Result<()> {
+        self.check_owed_locks()?;
+        self.reads = saved.reads;
+        if let Some(watch) = &mut self.watch {
+            watch.seen.reads.truncate(saved.observed);
+        }
+        self.advance().await
+    }
+
+    /// Releases the lock of `key`, which is the only one requested since `mark`. Waits for the answer, since a late release
+    /// would take away the next lock of that key.
+    #[crate::boxed]
+    pub async fn unlock_key(&mut self, key: &[u8], mark: Mark) {
+        let (after, up_to) = (mark.locks.max(self.kept_locks), self.lock_requests);
+        let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
+        self.known = Known::default();
+        self.memory.unlock_after(after);
+        unlock(self.client.router(), Span::point(key), || Request::UnlockSince { attempt, after, up_to }).await;
+    }
+}
