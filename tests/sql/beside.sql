@@ -113,7 +113,7 @@ COMMIT;
 ----
 ERROR 40001: could not serialize access because a table was changed
 DETAIL: Reason: a table that this transaction has used was changed.
-HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
+HINT: The transaction might succeed if retried. Applications that cannot retry may wait for locks instead: SELECT quorate.set_cluster_setting('default_transaction_isolation', 'read committed').
 
 -- READ COMMITTED sees a change with its next statement, and is waited for once it has written.
 a:
@@ -181,7 +181,7 @@ COMMIT;
 ----
 ERROR 40001: could not serialize access because a table was changed
 DETAIL: Reason: a table that this transaction has used was changed.
-HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
+HINT: The transaction might succeed if retried. Applications that cannot retry may wait for locks instead: SELECT quorate.set_cluster_setting('default_transaction_isolation', 'read committed').
 
 -- Two that change the catalog: a table in a schema that goes.
 a:
@@ -209,7 +209,7 @@ COMMIT;
 ----
 ERROR 40001: could not serialize access due to read/write dependencies among transactions
 DETAIL: Reason: a value read by this transaction was changed by another one.
-HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
+HINT: The transaction might succeed if retried. Applications that cannot retry may wait for locks instead: SELECT quorate.set_cluster_setting('default_transaction_isolation', 'read committed').
 
 -- READ COMMITTED locks the keys that it finds free, against writers of every level. A row that is in the way of ON CONFLICT DO
 -- NOTHING is not locked.

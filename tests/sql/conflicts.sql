@@ -23,7 +23,7 @@ COMMIT
 ----
 ERROR 40001: could not serialize access because a table was changed
 DETAIL: Reason: a table that this transaction has used was changed.
-HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
+HINT: The transaction might succeed if retried. Applications that cannot retry may wait for locks instead: SELECT quorate.set_cluster_setting('default_transaction_isolation', 'read committed').
 
 BEGIN ISOLATION LEVEL READ COMMITTED; SELECT * FROM u
 ----
@@ -584,7 +584,7 @@ ROLLBACK TO s; UPDATE k SET v = 2 WHERE id = 1
 ROLLBACK
 ERROR 40001: could not serialize access due to read/write dependencies among transactions
 DETAIL: Reason: a value read by this transaction was changed by another one.
-HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
+HINT: The transaction might succeed if retried. Applications that cannot retry may wait for locks instead: SELECT quorate.set_cluster_setting('default_transaction_isolation', 'read committed').
 
 ROLLBACK
 ----

@@ -293,7 +293,7 @@ CREATE INDEX ON person (town); COMMIT
 CREATE INDEX
 ERROR 40001: could not serialize access due to read/write dependencies among transactions
 DETAIL: Reason: a value read by this transaction was changed by another one.
-HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
+HINT: The transaction might succeed if retried. Applications that cannot retry may wait for locks instead: SELECT quorate.set_cluster_setting('default_transaction_isolation', 'read committed').
 ---- PostgreSQL
 CREATE INDEX
 COMMIT

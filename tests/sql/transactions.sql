@@ -246,7 +246,7 @@ SELECT 1
 UPDATE t SET v = 300 WHERE id = 1
 ----
 ERROR 40001: could not serialize access due to concurrent update
-HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
+HINT: The transaction might succeed if retried. Applications that cannot retry may wait for locks instead: SELECT quorate.set_cluster_setting('default_transaction_isolation', 'read committed').
 
 ROLLBACK
 ----

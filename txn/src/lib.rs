@@ -58,7 +58,7 @@ pub use ids::{Attempt, Ballot, StartId, TxnId};
 pub use quorate_base::Compare;
 pub use token::{CommitToken, TokenError, TxnStatus};
 pub use trace::{CommitPath, CommitTrace, Reason};
-pub use transaction::{Claim, Gate, Keeper, Reliance, Relied, Scope, Sharing};
+pub use transaction::{Barrier, Claim, Gate, Keeper, Reliance, Relied, Scope, Sharing};
 pub use transaction::{
     Client, CommitProtocol, Committed, Detach, Finish, First, Isolation, Mark, Page, Progress, Reader, Scan, Setup,
     Snapshot, Transaction, TxnOptions, WriteBatch,

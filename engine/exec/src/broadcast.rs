@@ -26,6 +26,8 @@ pub enum Broadcast {
     Subscriptions,
     /// A transaction with notifications has committed at this ID.
     Notified(quorate_txn::TxnId),
+    /// An open transaction is replacing this counter of a sequence. Requires `Feature::LockRules`.
+    SequenceChanging(SequenceId),
 }
 
 impl Broadcast {
@@ -41,6 +43,7 @@ impl Broadcast {
             Broadcast::Analyzed(id) => (b'A', id.0),
             Broadcast::Notified(id) => return client.tell_all([&b"N"[..], &id.0.to_be_bytes()].concat()).await,
             Broadcast::Jobs => (b'j', 0),
+            Broadcast::SequenceChanging(id) => (b'S', id.0),
             Broadcast::Subscriptions => (b'u', 0),
         };
         client.tell_all([&[letter][..], &id.to_be_bytes()].concat()).await;
@@ -60,6 +63,7 @@ impl Broadcast {
             b't' => Some(Broadcast::Terminate(id.cast_signed())),
             b'r' => Some(Broadcast::ResetCounters(DatabaseId(id))),
             b'q' => Some(Broadcast::ResetStatements),
+            b'S' => Some(Broadcast::SequenceChanging(SequenceId(id))),
             b'j' => Some(Broadcast::Jobs),
             b'u' => Some(Broadcast::Subscriptions),
             b'A' => Some(Broadcast::Analyzed(TableId(id))),

@@ -153,8 +153,9 @@ impl SessionCall {
                 crate::notify::send(context, channel, payload).await.map(|()| Value::text(""))
             }
             SessionCall::SetSequence(id, value, called) => {
-                sequence::set(context.client, &context.env.facts, *id, *value, *called).await?;
-                Broadcast::SequenceSet(sequence::counter_of(&context.env.facts, *id)).tell(context.client).await;
+                let counter = sequence::await_change(context.txn, &context.env.facts, *id).await?.counter();
+                sequence::set(context.client, &context.env.facts, counter, *value, *called).await?;
+                Broadcast::SequenceSet(counter).tell(context.client).await;
                 Ok(Value::Int8(*value))
             }
             SessionCall::ExportSnapshot => {

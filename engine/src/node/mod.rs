@@ -25,7 +25,7 @@
 //! | `placement/` | moves, splits and merges ranges |
 //! | `health/` | status, metrics and warnings for operators; the scrub and CHECK |
 //! | `upkeep/` | periodic work: ticks, the address book, old versions, certificates, disk space |
-//! | `settings.rs`, `passwords.rs` | the settings of the cluster |
+//! | `settings.rs`, `passwords.rs`, `isolation.rs` | the settings of the cluster |
 //!
 //! Invariant: only this module knows all layers; it holds no protocol logic of its own.
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
@@ -33,6 +33,7 @@
 mod dispatch;
 mod health;
 mod images;
+mod isolation;
 mod leases;
 mod membership;
 mod memory;
@@ -119,6 +120,8 @@ pub(crate) struct Inner {
     settings: Mutex<ClusterSettings>,
     /// Held for moments only.
     passwords: Mutex<passwords::Passwords>,
+    /// Held for a copy.
+    default_level: Mutex<isolation::DefaultLevel>,
     stranger: watch::Receiver<Option<health::warnings::Stranger>>,
     locality: Locality,
     /// See [`NodeOptions::peers`].

@@ -56,7 +56,10 @@ fn warning(nodes: &BTreeMap<NodeId, u8>, is_required: bool) -> Option<String> {
 
 impl Inner {
     pub(super) async fn password_setting(&self) -> Result<bool> {
-        Ok(self.membership.settings().await?.contains_key(NAME))
+        let stored = self.membership.settings().await?;
+        // The session that is logging in gets the newest level without a request of its own.
+        self.adopt_level(&stored);
+        Ok(stored.contains_key(NAME))
     }
 
     pub(super) fn note_own_listener(&self, trust: Trust) {

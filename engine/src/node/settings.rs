@@ -121,7 +121,8 @@ pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
         let names = all().map(|definition| definition.name).collect::<Vec<_>>().join(", ");
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized cluster setting \"{name}\""))
             .with_hint(format!(
-                "The settings are: {names}, {}, {}.",
+                "The settings are: {names}, {}, {}, {}.",
+                super::isolation::NAME,
                 super::placement::preference::NAME,
                 super::passwords::NAME
             )));

@@ -66,6 +66,7 @@ impl Listener for Words {
     fn hear(&self, broadcast: &[u8]) {
         match Broadcast::from_bytes(broadcast) {
             Some(Broadcast::SequenceSet(id)) => self.sequences.forget(id),
+            Some(Broadcast::SequenceChanging(id)) => self.sequences.suspend(id),
             Some(Broadcast::Jobs) => self.jobs.wake.notify_one(),
             Some(Broadcast::Subscriptions) => self.jobs.expect_subscriptions(),
             Some(Broadcast::EndSessions(database)) => self.backends.expel(database),

@@ -206,6 +206,9 @@ impl Session {
         self.identity = Identity::of(&role, &view, database.id);
         let version = self.gateway.client.version().reached().to_string();
         Arc::make_mut(&mut self.settings).set_fixed("cluster_version", version);
+        if let Some(level) = self.gateway.cluster.default_isolation().await? {
+            Arc::make_mut(&mut self.settings).set_default("default_transaction_isolation", level)?;
+        }
         self.apply_settings(&view, &role, database.id);
         let options = std::mem::take(&mut self.startup);
         self.apply_options(&view, options)?;

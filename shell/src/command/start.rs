@@ -18,6 +18,7 @@ use crate::client::NodeFile;
 use crate::exit::{Exit, Failure};
 use crate::terminal::tell;
 use clap::Args;
+use quorate::Isolation;
 use quorate::error::{Error, ErrorKind, SqlState};
 use quorate::http::HttpListener;
 use quorate::node::MemoryBudget;
@@ -128,6 +129,12 @@ pub struct StartArgs {
     /// Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
     #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_DEAD_NODE_TIMEOUT", hide_short_help = true)]
     dead_node_timeout: Option<Duration>,
+    /// Isolation level of new sessions (serializable)
+    ///
+    /// serializable, repeatable-read, or read-committed for applications that never retry. Settings of databases and roles override it.
+    /// Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
+    #[arg(long, value_name = "LEVEL", value_parser = units::isolation, env = "QUORATE_DEFAULT_TRANSACTION_ISOLATION", hide_short_help = true)]
+    default_transaction_isolation: Option<Isolation>,
     /// Memory for the writes of open transactions [default: 1/8 of --max-memory; without that flag, at least 2GiB or half]
     #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_TXN_MEMORY", hide_short_help = true)]
     txn_memory: Option<u64>,
@@ -368,6 +375,9 @@ async fn run_node(
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
     };
     node.known_as(args.name(&node));
+    if let Some(level) = args.default_transaction_isolation {
+        node.offer_default_isolation(level);
+    }
     let (listener, http) = match listen(args, &node, guard).await {
         Ok(listeners) => listeners,
         Err(failure) => return stop(&node, failure).await,

@@ -1,6 +1,7 @@
-//! Times and sizes on the command line: a number and a unit.
+//! Values on the command line: times and sizes, each a number and a unit, and isolation levels.
 
 use indicatif::HumanCount;
+use quorate::Isolation;
 use std::time::Duration;
 
 /// Reads `500ms`, `30s`, `5m`, `1h`.
@@ -41,6 +42,16 @@ fn split(text: &str) -> (&str, &str) {
 /// A number with its noun: `1 row`, `2,000 rows`.
 pub fn counted(number: u64, noun: &str) -> String {
     format!("{} {noun}{}", HumanCount(number), if number == 1 { "" } else { "s" })
+}
+
+/// An isolation level, with blanks or hyphens between its words.
+pub fn isolation(text: &str) -> Result<Isolation, &'static str> {
+    match text.to_ascii_lowercase().replace([' ', '_'], "-").as_str() {
+        "serializable" => Ok(Isolation::Serializable),
+        "repeatable-read" => Ok(Isolation::Snapshot),
+        "read-committed" => Ok(Isolation::ReadCommitted),
+        _ => Err("the levels are serializable, repeatable-read and read-committed"),
+    }
 }
 
 #[cfg(test)]

@@ -120,6 +120,39 @@ fn a_session_reads_its_own_writes_however_stale_it_allows() {
 }
 
 #[test]
+fn a_stale_read_follows_locks_and_prepared_commits() {
+    let reads = |bug| {
+        pinned(bug, async |regions| {
+            let (mut near, mut far) = sessions(regions).await;
+            far.run("SET max_staleness = '1min'").await;
+            far.run(READ).await;
+            // Over a longer distance, a lock or a commit takes longer than a renewal.
+            regions.lay(super::THREE_REGIONS, quorate_tests::simulation::Path::of(10));
+            let mut has_missed = [false; 2];
+            // The pauses cover the period in which the stale S is renewed.
+            for pause in (700..1200).step_by(70) {
+                near.run("BEGIN; SELECT pg_advisory_xact_lock(1); UPDATE t SET v = 5").await;
+                let holder = async {
+                    sleep(Duration::from_millis(pause)).await;
+                    near.run("COMMIT").await;
+                };
+                tokio::join!(far.run("SELECT pg_advisory_lock(1)"), holder);
+                has_missed[0] |= far.ask(READ).await != "5";
+                far.run("SELECT pg_advisory_unlock(1)").await;
+                far.run("BEGIN; UPDATE t SET v = 6 WHERE k = 1").await;
+                sleep(Duration::from_millis(pause)).await;
+                far.run("PREPARE TRANSACTION 'p'").await;
+                far.run("COMMIT PREPARED 'p'").await;
+                has_missed[1] |= far.ask(READ).await != "6";
+            }
+            has_missed
+        })
+    };
+    assert_eq!(reads(""), [false; 2]);
+    assert_ne!(reads("stale-after-lock"), [false; 2]);
+}
+
+#[test]
 fn rights_are_never_stale() {
     pinned("", async |regions| {
         let (mut near, mut far) = sessions(regions).await;

@@ -23,10 +23,8 @@ fn a_plan_counts_only_with_the_catalog_of_its_s() {
         pinned(bug, async |regions| {
             let (mut near, mut far) = sessions(regions, TABLE, READ).await;
             far.run(begin).await;
-            near.run(
-                "ALTER TABLE t RENAME TO old; CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 7)",
-            )
-            .await;
+            // This changes no name or type, so it is not announced to other nodes.
+            near.run("TRUNCATE t; INSERT INTO t VALUES (1, 7)").await;
             far.ask(READ).await
         })
     };

@@ -6,6 +6,8 @@
 //! | `locked_rows.rs` | which rows a statement locks |
 //! | `rows.rs` | row locks, upserts, foreign keys and exclusion constraints beside other writers |
 //! | `schema_changes.rs` | changes of the catalog beside writers, and beside each other |
+//! | `migrations.rs` | open transactions and prepared statements beside new objects, RESTART and VALIDATE CONSTRAINT |
+//! | `retries.rs` | that a retried statement ends, and the default isolation level |
 //! | `nodes.rs` | that rights and sequences reach other nodes, and statements with few requests |
 //! | `subscriptions.rs` | a subscription's commit of unknown outcome |
 //! | `vectors.rs` | the worker and the searches of a vector index |
@@ -13,7 +15,9 @@
 
 mod locked_rows;
 mod locks;
+mod migrations;
 mod nodes;
+mod retries;
 mod rows;
 mod schema_changes;
 mod subscriptions;

@@ -120,15 +120,15 @@ fn a_writer_that_has_waited_for_a_new_type_reads_its_literals_anew() {
 #[test]
 fn unrelated_changes_of_the_catalog_commit_at_the_same_time() {
     let play = async |_: &Arc<World>, mut one: Session, mut other: Session| {
-        for _ in 0..5 {
+        for _ in 0..25 {
             one.run(&format!("{READ_COMMITTED}; {TEMPORARY_WORK}")).await;
             other.run(&format!("{READ_COMMITTED}; {TEMPORARY_WORK}")).await;
             tokio::join!(other.code("COMMIT"), one.code("COMMIT"));
         }
         one.number("SELECT sum(n) FROM t").await
     };
-    assert!(scene("stamps-without-turns", play) < 10);
-    assert_eq!(scene("", play), 10);
+    assert!(scene("stamps-without-turns", play) < 50);
+    assert_eq!(scene("", play), 50);
 }
 
 #[test]

@@ -230,6 +230,38 @@ impl Transaction {
         Ok(())
     }
 
+    /// Prepares the running statement for the effects of a schema change that is newer than S. At SERIALIZABLE, S moves past it.
+    ///
+    /// # Errors
+    /// [`Error::Retry`] if a definition or a validated read has changed; at READ COMMITTED, [`Error::RestartStatement`].
+    #[crate::boxed]
+    pub async fn follow_change(&mut self) -> Result<()> {
+        if self.notes_reads() {
+            return self.advance().await;
+        }
+        let now = self.client.oracle().read_id().await?;
+        match self.statement_holds(now.catalog_id, now.read_id).await? {
+            true => Ok(()),
+            false if self.options.isolation == Isolation::ReadCommitted => Err(Error::RestartStatement),
+            false => Err(Error::Retry(RetryReason::CatalogChanged)),
+        }
+    }
+
+    /// Goes on with the catalog of a transaction that has just begun, if the dependencies are unchanged in it. Returns whether it
+    /// does. S stays, so the caller must know that the rows at S fit the newer definitions.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn take_catalog_of(&mut self, later: &Transaction) -> Result<bool> {
+        let holds = self.catalog_holds(later.catalog.id, later.catalog.seen).await?;
+        if holds {
+            (self.catalog.id, self.catalog.seen) = (later.catalog.id, later.catalog.seen);
+            (self.catalog_assumed, self.drawn) = (false, None);
+        }
+        Ok(holds)
+    }
+
     /// Checks the dependencies of a transaction that locked rows but wrote nothing, and so has no commit that would
     /// check them.
     pub(super) async fn check_catalog(&self) -> Result<()> {

@@ -80,7 +80,7 @@ pub use client::{Client, Setup, WRITE_MEMORY};
 pub use cut::MOST_WRITE_BYTES;
 pub use detached::{Detach, Finish};
 pub use handle::Transaction;
-pub use named::{Claim, Gate, Keeper, Scope, Sharing};
+pub use named::{Barrier, Claim, Gate, Keeper, Scope, Sharing};
 pub(crate) use named::{Gates, Links, Passed};
 pub use nearby::CATALOG_TRUSTED;
 pub use observer::{End, Observed, ObservedRead, Observer};
@@ -89,6 +89,7 @@ pub use progress::Progress;
 pub use recheck::SavedReads;
 pub use reduce::{Reduced, ReducedScan};
 pub use scan_many::Requests;
+pub use snapshot::Unvalidated;
 pub use statement::{Reader, Snapshot};
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 //! ```
 //! The age of a stale S counts from the moment at which it was asked for, on this node's monotonic clock.
 //!
-//! Invariant: a session never reads below its last S or its last commit.
+//! Invariant: a session never reads below its last S, its last commit, or the commits before its last lock.
 
 use super::client::Client;
 use super::handle::Transaction;

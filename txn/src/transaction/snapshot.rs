@@ -1,12 +1,14 @@
-//! Choosing S: that of another transaction, or a fresh one after a wait for a named lock.
+//! Choosing S: that of another transaction, or a fresh one after a wait for a named lock or a change of the catalog.
 
 use super::client::Client;
 use super::handle::Transaction;
 use super::options::{Isolation, TxnOptions};
+use super::reads::ReadSet;
 use crate::TxnId;
 use crate::api::{LockMode, LockWait};
 use crate::error::Result;
 use quorate_storage::Span;
+use quorate_storage::mutation::planted;
 
 impl Client {
     /// Begins a transaction that sees the state as of `read_id`, and may write unless `options` forbid it.
@@ -37,23 +39,56 @@ impl Transaction {
     pub async fn catch_up(&mut self) -> Result<()> {
         self.fix_start().await?;
         self.take_postponed().await?;
-        let is_fixed = match self.options.isolation {
-            Isolation::ReadCommitted => true,
-            Isolation::Snapshot => self.has_read || !self.overlay.is_empty(),
-            Isolation::Serializable => self.has_read && self.options.read_only,
-        };
-        if is_fixed {
+        if self.is_fixed() {
             return Ok(());
         }
         let reading = self.client.oracle().read_id_to_write().await?;
-        self.bound_reads();
-        let mut spans = self.reads.spans(|_| false);
-        spans.extend(self.reads.overwritten().cloned());
-        if self.client.coordinator().refresh(self.meta(), spans, self.read_id, reading.read_id, false).await? {
+        if self.reads_hold_at(reading.read_id).await? {
             self.move_catalog(reading).await?;
             self.read_id = reading.read_id;
         }
         Ok(())
+    }
+
+    /// Moves S and the catalog to those of a transaction that has just begun, unless that would change a row or a definition that
+    /// this one has used. Returns whether it has. Call it between statements.
+    ///
+    /// # Errors
+    /// As [`Transaction::take_postponed`].
+    #[crate::boxed]
+    pub async fn move_to(&mut self, later: &Transaction) -> Result<bool> {
+        self.take_postponed().await?;
+        let moves = !self.is_fixed()
+            && later.read_id >= self.read_id
+            && (planted("moved-unrefreshed") || self.reads_hold_at(later.read_id).await?)
+            && self.take_catalog_of(later).await?;
+        if moves {
+            self.read_id = later.read_id;
+        }
+        Ok(moves)
+    }
+
+    /// Whether S must stay, because the reads at it were not recorded.
+    fn is_fixed(&self) -> bool {
+        match self.options.isolation {
+            Isolation::ReadCommitted => true,
+            Isolation::Snapshot => self.has_read || !self.overlay.is_empty(),
+            Isolation::Serializable => self.has_read && self.options.read_only,
+        }
+    }
+
+    async fn reads_hold_at(&mut self, to: TxnId) -> Result<bool> {
+        self.bound_reads();
+        let mut spans = self.reads.spans(|_| false);
+        spans.extend(self.reads.overwritten().cloned());
+        self.client.coordinator().refresh(self.meta(), spans, self.read_id, to, false).await
+    }
+
+    /// Lets the transaction read at S without locks, and without checking those reads at its commit. It must not write meanwhile.
+    pub fn unvalidated(&mut self) -> Unvalidated<'_> {
+        let reading = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..self.options };
+        let (options, promised) = (std::mem::replace(&mut self.options, reading), std::mem::take(&mut self.promised));
+        Unvalidated { txn: self, options, promised }
     }
 
     /// Keeps a key of the catalog from changing until the transaction ends. Its value is not used, so S stays free to move; the
@@ -68,5 +103,19 @@ impl Transaction {
         self.get(key, Some((LockMode::Share, wait))).await?;
         self.has_read = has_read;
         Ok(())
+    }
+}
+
+/// See [`Transaction::unvalidated`]. Dropping it restores the transaction's level.
+pub struct Unvalidated<'t> {
+    /// The transaction to read with.
+    pub txn: &'t mut Transaction,
+    options: TxnOptions,
+    promised: ReadSet,
+}
+
+impl Drop for Unvalidated<'_> {
+    fn drop(&mut self) {
+        (self.txn.options, self.txn.promised) = (self.options, std::mem::take(&mut self.promised));
     }
 }

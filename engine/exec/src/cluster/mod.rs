@@ -206,6 +206,10 @@ pub trait ClusterInfo: Send + Sync {
     async fn requires_password(&self) -> Result<bool> {
         Ok(false)
     }
+    /// The name of the cluster's default isolation level, unless that is the built-in one.
+    async fn default_isolation(&self) -> Result<Option<&'static str>> {
+        Ok(None)
+    }
     /// Records whether a listener of this node admits clients without a password.
     fn note_listener(&self, _trust: Trust) {}
     /// The conditions that need an operator.

@@ -31,6 +31,7 @@ pub const LOOKUPS: usize = 2048;
 pub struct Rows<'t> {
     layout: &'t TableLayout,
     next: Option<Span>,
+    looks_only: bool,
 }
 
 impl<'t> Rows<'t> {
@@ -40,14 +41,19 @@ impl<'t> Rows<'t> {
         if writer.context.txn.isolation() != Isolation::Serializable {
             writer.context.txn.must_stay_valid(span.clone(), &None);
         }
-        Rows { layout, next: Some(span) }
+        Rows { layout, next: Some(span), looks_only: false }
+    }
+
+    /// Like [`Rows::new`], but other transactions may change the rows before this one commits.
+    pub fn unvalidated(layout: &'t TableLayout) -> Rows<'t> {
+        Rows { layout, next: Some(Span::prefix(&layout.primary.prefix)), looks_only: true }
     }
 
     /// The next rows; `None` at the end.
     pub async fn next(&mut self, writer: &mut Writer<'_, '_>) -> Result<Option<Vec<Row>>> {
         let (mut rows, mut bytes) = (Vec::new(), 0);
         while let Some(span) = self.next.take_if(|_| rows.len() < CHUNK_ROWS && bytes < CHUNK_BYTES) {
-            let page = writer.context.txn.scan(Scan::all(span)).await?;
+            let page = writer.context.txn.scan(Scan { looks_only: self.looks_only, ..Scan::all(span) }).await?;
             self.next = page.resume;
             writer.context.env.facts.job.read(page.pairs.len());
             for (_, value) in &page.pairs {

@@ -19,6 +19,7 @@ use crate::catalog::store::descriptor_key;
 use crate::eval::Context;
 use quorate_planner::catalog::{CatalogView, Column, Descriptor, Table, TableId};
 use quorate_planner::plan::ddl::AlterAction;
+use quorate_planner::plan::partition::PartitionDdl;
 use quorate_planner::plan::{Ddl, Expr};
 use quorate_storage::{Feature, Span};
 use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Scan};
@@ -29,8 +30,23 @@ use std::sync::Arc;
 /// Up to this many rows, a table is changed without closing it, if no writer interferes.
 const FEW: u64 = 2_000;
 
-/// The table that a statement scans in full, followed by the parents in which it looks those rows up.
+/// Whether a statement is VALIDATE CONSTRAINT and nothing else. Writers check such constraints themselves, so they may go on.
+pub fn only_validates(ddl: &Ddl) -> bool {
+    let validates = |actions: &[AlterAction]| actions.iter().all(|it| matches!(it, AlterAction::Validate { .. }));
+    match ddl {
+        Ddl::AlterTable { actions, .. } => validates(actions),
+        Ddl::Partition(change) => {
+            matches!(&**change, PartitionDdl::Alter { steps, .. } if steps.iter().all(|(_, it)| validates(it)))
+        }
+        _ => false,
+    }
+}
+
+/// The table that a statement must scan in full without writers, followed by the parents in which it looks those rows up.
 pub fn looks_through(ddl: &Ddl, catalog: &CatalogView, client: &Client) -> Vec<Arc<Table>> {
+    if only_validates(ddl) {
+        return Vec::new();
+    }
     if let Ddl::Partition(change) = ddl {
         return super::partition::scanned(change, catalog, client);
     }
@@ -90,11 +106,6 @@ pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: &Dd
     let Some(first) = tables.first() else { return Ok(()) };
     // CREATE INDEX gets here only if the table was already found small and idle; otherwise it is built online.
     if matches!(ddl, Ddl::CreateIndex { .. }) || !first.closed && is_quick(context, first).await? {
-        let validates = |action: &AlterAction| matches!(action, AlterAction::Validate { .. });
-        if matches!(ddl, Ddl::AlterTable { actions, .. } if actions.iter().all(validates)) {
-            // Open transactions check the constraint themselves.
-            return Ok(());
-        }
         return lull::before_scan(context, tables, ddl).await;
     }
     lull::close_all(context, tables, ddl).await?;

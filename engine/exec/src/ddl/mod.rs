@@ -184,6 +184,7 @@ async fn change_in(
     let database = ddl_context.context.env.facts.database_id;
     let mut writer = Writer::new(&mut ddl_context.context, view.clone(), ddl_context.in_block);
     writer.owner = owner;
+    writer.only_validates = closing::only_validates(ddl);
     let mut rows = None;
     let mut splits = Vec::new();
     Box::pin(resolve::before_change(&mut writer, ddl)).await?;

@@ -148,12 +148,13 @@ pub async fn alter_sequence(writer: &mut Writer<'_, '_>, change: &SequenceChange
     if restart.is_none() && *options == known.options {
         return writer.put_sequence(changed).await;
     }
+    hold_sequence(writer, &known).await?;
     let state = match restart {
         Some(value) => SequenceState { last: *value, called: false },
         None => {
             let (client, facts) = (writer.context.client, writer.context.env.facts.clone());
             let mut states = sequence::last_states(client, &facts, vec![known.id]).await?;
-            states.remove(&known.id).ok_or_else(|| Error::internal("a sequence has no state"))?
+            states.remove(&known.id).ok_or_else(|| sequence::changed(&known))?
         }
     };
     for (wrong, edge, bound) in [
@@ -170,7 +171,15 @@ pub async fn alter_sequence(writer: &mut Writer<'_, '_>, change: &SequenceChange
 
 /// Restarts a sequence.
 pub async fn restart_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence) -> Result<()> {
+    hold_sequence(writer, sequence).await?;
     renew_sequence(writer, sequence, SequenceState::start(&sequence.options)).await
+}
+
+/// Keeps other sessions from drawing values. The descriptor is locked first, as by every other change of the sequence.
+async fn hold_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence) -> Result<()> {
+    writer.put_sequence(sequence.clone()).await?;
+    let facts = writer.context.env.facts.clone();
+    sequence::begin_change(writer.context.txn, &facts, sequence).await
 }
 
 /// Resumes a sequence from `state` under a new counter. Nodes then discard their cached values of the old counter, and

@@ -43,6 +43,8 @@ pub struct Writer<'w, 'a> {
     pub derives_lists: bool,
     /// Whether the statement has waited for other transactions, whose rows it does not see.
     pub has_waited: bool,
+    /// See [`super::closing::only_validates`].
+    pub only_validates: bool,
     changed: bool,
     /// The descriptors that this statement has locked and written.
     written: BTreeSet<u32>,
@@ -67,6 +69,7 @@ impl<'w, 'a> Writer<'w, 'a> {
             began,
             temporary: None,
             has_waited: false,
+            only_validates: false,
             changed: false,
             used: BTreeSet::new(),
             written: BTreeSet::new(),

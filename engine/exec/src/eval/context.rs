@@ -90,7 +90,7 @@ impl Context<'_> {
                 self.fix_start().await?;
                 let earlier = self.env.effects.get_mut().refills;
                 self.env.effects.get_mut().refills = earlier.saturating_add(1);
-                Box::pin(sequence::refill(self.client, &self.env.facts, id, earlier)).await
+                Box::pin(sequence::refill(self.txn, self.client, &self.env.facts, id, earlier)).await
             }
             (None, Some(call)) => {
                 self.txn.refuse_if_stale()?;

@@ -159,9 +159,10 @@ fn next_value(call: &Call<'_>) -> Result<Value> {
     let facts = &call.env.facts;
     let mut effects = call.env.effects.borrow_mut();
     let (mut is_new, is_full) = (false, effects.revocable.as_ref().is_some_and(|drawn| drawn.len() >= MOST_REVOCABLE));
+    let has_refilled = effects.refills > 0;
     let take = || {
         is_new = true;
-        if is_full { None } else { crate::sequence::take(facts, id) }
+        if is_full { None } else { crate::sequence::take(facts, id, has_refilled) }
     };
     match effects.next_value(id, take) {
         Some(value) => {

@@ -8,7 +8,7 @@ use crate::node::membership::{self, hold, version};
 use crate::node::placement::NodeState;
 use crate::node::placement::preference;
 use crate::node::start::storage::storage_error;
-use crate::node::{Inner, passwords, settings};
+use crate::node::{Inner, isolation, passwords, settings};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use async_trait::async_trait;
 use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared};
@@ -175,6 +175,10 @@ impl ClusterInfo for Inner {
         self.password_setting().await
     }
 
+    async fn default_isolation(&self) -> Result<Option<&'static str>> {
+        self.level_of_sessions().await
+    }
+
     fn note_listener(&self, trust: Trust) {
         self.note_own_listener(trust);
     }
@@ -237,7 +241,7 @@ impl ClusterInfo for Inner {
             .shown()
             .into_iter()
             .chain(self.later_settings())
-            .chain([self.preference_status(), password])
+            .chain([self.level_status(), self.preference_status(), password])
             .collect())
     }
 
@@ -248,10 +252,17 @@ impl ClusterInfo for Inner {
         if name == preference::NAME {
             return self.set_preference(text).await;
         }
-        let value = if name == passwords::NAME { passwords::parse(text)? } else { settings::parse(name, text)? };
+        let value = match name {
+            passwords::NAME => passwords::parse(text)?,
+            isolation::NAME => isolation::parse(text)?,
+            _ => settings::parse(name, text)?,
+        };
         let is_alone = self.running.transport.is_none();
         if !is_alone {
             self.needs(Feature::Planner, "changing a cluster setting")?;
+        }
+        if name == isolation::NAME && !is_alone {
+            self.needs(Feature::DefaultIsolation, name)?;
         }
         if name == passwords::NAME && value.is_some() {
             self.may_require_passwords().await?;
@@ -263,6 +274,7 @@ impl ClusterInfo for Inner {
         };
         let stored = self.membership.change_settings(change).await?;
         self.adopt_settings(&stored);
+        self.adopt_level(&stored);
         // A node with a network keeps its copy up to date by itself.
         if let Some(place) = self.running.place.lock().as_ref().filter(|_| is_alone) {
             place.set_settings(&change(place.settings()?))?;

@@ -421,6 +421,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         own_settings: profile.settings,
         settings: Mutex::default(),
         passwords: Mutex::default(),
+        default_level: Mutex::default(),
         stranger: dispatch.stranger.subscribe(),
         locality: profile.locality,
         peers: profile.peers,

@@ -63,6 +63,9 @@ pub(super) async fn address_book(node: Weak<Inner>, transport: Arc<dyn Transport
     let mut has_offered = false;
     while let Some(inner) = node.upgrade() {
         has_offered = has_offered || inner.offer_settings().await.is_ok();
+        if let Err(error) = inner.offer_level().await {
+            tracing::debug!(%error, "the default isolation level cannot be offered now");
+        }
         if let Err(error) = inner.look_up_members(transport.as_ref(), &mut cluster).await {
             tracing::debug!(%error, "the member nodes cannot be looked up now");
         }
@@ -145,6 +148,7 @@ impl Inner {
     pub(super) async fn read_roster(&self) -> Result<Roster> {
         let roster = self.membership.roster().await?;
         self.adopt_settings(&roster.settings);
+        self.adopt_level(&roster.settings);
         let standings = roster.admitted.iter().map(|(record, standing)| (record.id, *standing));
         self.members.learn(standings.collect(), roster.localities.clone());
         self.members.prefer(roster.preferred.clone());

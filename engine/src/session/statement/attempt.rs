@@ -3,9 +3,12 @@
 
 use super::execution::{Attempted, ExecuteMode, Execution};
 use super::prepared::Prepared;
+use super::rivals::Rivals;
 use crate::error::{Error, SqlState};
 use crate::session::Session;
 use crate::session::transaction::begin::{Purpose, Start};
+use crate::session::transaction::newer_catalog::{NewerCatalog, is_unknown_name};
+use crate::session::transaction::retry_hint::with_retry_hint;
 use crate::sql::types::Value;
 use quorate_net::Backoff;
 use quorate_net::runtime::Instant;
@@ -24,6 +27,14 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_m
 struct Failed {
     error: Error,
     again: bool,
+}
+
+/// The state that the attempts at a statement share.
+#[derive(Default)]
+struct History {
+    rivals: Option<Box<Rivals>>,
+    /// An attempt has moved the transaction to a newer catalog. Once is enough to see all that preceded the statement.
+    has_newer_catalog: bool,
 }
 
 impl Session {
@@ -50,12 +61,13 @@ impl Session {
             self.state.reset_call(alone);
         }
         let (mut began, mut start) = (self.began(), self.first_start(prepared, alone));
+        let (mut history, has_read_committed) = (History::default(), self.has_read_committed());
         loop {
             attempt += 1;
             let now = began.take().unwrap_or_else(|| self.gateway.runtime.now());
             // The client gets only the notices of the last attempt.
             self.notices.truncate(notices);
-            let attempted = self.attempt(prepared, &params, alone, start, now).await;
+            let attempted = self.attempt(prepared, &params, alone, start, now, &mut history).await;
             // The first retry follows at once, so the S of its restart is still fresh.
             let is_restarted = matches!(&attempted, Err(Failed { error, again: true }) if wants_restart(error));
             start = match start {
@@ -70,15 +82,17 @@ impl Session {
             match attempted {
                 // A procedure has already committed part of its work.
                 _ if is_call && self.state.call_goes_on(attempted.is_ok()) => {
-                    (attempt, notices) = (0, self.notices.len())
+                    (attempt, notices, history) = (0, self.notices.len(), History::default())
                 }
                 Ok(execution) => return Ok(execution),
-                Err(Failed { again: true, .. }) if attempt < ATTEMPTS => self.back_off(attempt).await,
+                Err(Failed { again: true, error }) if attempt < ATTEMPTS => {
+                    self.before_retry(attempt, &error, &mut history).await?
+                }
                 Err(Failed { error, again }) => {
                     if again {
                         self.statement_failed(None, &error).await;
                     }
-                    return Err(error.with_attempts(attempt));
+                    return Err(with_retry_hint(error, has_read_committed).with_attempts(attempt));
                 }
             }
         }
@@ -93,13 +107,22 @@ impl Session {
         Ok(())
     }
 
-    /// Pauses before a retry. The first retry follows at once.
-    async fn back_off(&mut self, attempt: u32) {
+    /// Keeps rivals out of a retry, or else pauses before it. The first retry follows at once.
+    #[crate::boxed]
+    async fn before_retry(&mut self, attempt: u32, error: &Error, history: &mut History) -> Result<(), Error> {
         self.note_retry();
+        let is_barred = match self.resist(&mut history.rivals, error).await {
+            Ok(is_barred) => is_barred,
+            Err(error) => {
+                self.statement_failed(self.mark(), &error).await;
+                return Err(error);
+            }
+        };
         let pause = BACKOFF.after(attempt).full_jitter(self.gateway.runtime.random_u64());
-        if attempt > 1 {
+        if attempt > 1 && !is_barred {
             self.gateway.runtime.sleep(pause).await;
         }
+        Ok(())
     }
 
     /// One attempt: runs the statement, and commits it if it stands alone and is over.
@@ -110,6 +133,7 @@ impl Session {
         alone: bool,
         start: Start,
         now: Instant,
+        history: &mut History,
     ) -> Result<Execution, Failed> {
         if let Err(error) = self.read_as_of(prepared.statement.as_of) {
             return Err(Box::pin(self.failed_attempt(None, error, false)).await);
@@ -142,6 +166,9 @@ impl Session {
                         txn.uses(&planned.relied);
                     }
                     let attempted = self.guarded(&planned, params).await;
+                    if let Some(rivals) = &mut history.rivals {
+                        self.note_contested(rivals, &planned);
+                    }
                     attempted.map(|attempted| (planned, attempted))
                 }
                 Err(error) => Err(error),
@@ -151,6 +178,9 @@ impl Session {
         };
         let (planned, mut attempted) = match result {
             Ok(done) => done,
+            Err(error) if !alone && !history.has_newer_catalog && is_unknown_name(&error) => {
+                return Err(self.failed_on_name(mark, error, begins, history).await);
+            }
             Err(error) => return Err(Box::pin(self.failed_attempt(mark, error, begins)).await),
         };
         if let Some(block) = &mut self.block {
@@ -194,7 +224,7 @@ impl Session {
         {
             other = txn.take_postponed().await.err().map(Error::from);
         }
-        self.gateway.told(other.unwrap_or(error))
+        with_retry_hint(self.gateway.told(other.unwrap_or(error)), self.has_read_committed())
     }
 
     /// Decides whether an attempt that failed is made again, and brings the transaction into the state for it.
@@ -231,6 +261,20 @@ impl Session {
         }
         self.statement_failed(mark, &error).await;
         Failed { error, again: false }
+    }
+
+    /// Like `failed_attempt`, for a name that was looked up while the statement ran, and that a newer catalog may have.
+    #[crate::boxed]
+    async fn failed_on_name(&mut self, mark: Option<Mark>, error: Error, first: bool, history: &mut History) -> Failed {
+        let error = match self.seek_newer_catalog().await {
+            Ok(NewerCatalog::Taken) => {
+                history.has_newer_catalog = true;
+                quorate_txn::Error::RestartStatement.into()
+            }
+            Ok(_) => error,
+            Err(other) => other,
+        };
+        self.failed_attempt(mark, error, first).await
     }
 
     /// Restores the settings that this attempt began with, for the next one.

@@ -118,6 +118,7 @@ impl Session {
     #[crate::boxed]
     pub(crate) async fn read_catalog(&mut self) -> Result<(), Error> {
         let was_open = self.block.is_some();
+        self.seek_newer_catalog().await?;
         let result = self.ensure_transaction_for_statement().await;
         if !was_open {
             self.abandon().await;

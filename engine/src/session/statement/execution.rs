@@ -11,6 +11,7 @@ use super::prepared::{Planned, Prepared};
 use crate::error::{Error, SqlState};
 use crate::session::cancel::unless_stopped;
 use crate::session::copy::out::CopyOut;
+use crate::session::transaction::retry_hint::with_retry_hint;
 use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Declared, Fetch, Row, Session};
 use crate::sql::types::Value;
 use futures::future::BoxFuture;
@@ -160,6 +161,7 @@ impl Session {
 
     async fn execute_session(&mut self, prepared: &Arc<Prepared>, mode: ExecuteMode) -> Result<Execution, Error> {
         self.begin_measure(prepared);
+        let has_read_committed = self.has_read_committed();
         let result = match self.refuse_in_failed(&prepared.statement.kind) {
             Ok(()) => self.command(&prepared.statement, &prepared.sql, mode).await,
             Err(error) => Err(error),
@@ -168,7 +170,7 @@ impl Session {
             self.fail();
         }
         self.measured(&result);
-        result
+        result.map_err(|error| with_retry_hint(error, has_read_committed))
     }
 
     /// In the Failed state only the end of the block is accepted.

@@ -6,8 +6,10 @@
 //! | `controls.rs` | the parsed texts of BEGIN, COMMIT and ROLLBACK |
 //! | `long_names.rs` | cuts names to 63 bytes |
 //! | `prepared.rs`, `named.rs` | prepared statements, and their names |
+//! | `analysis.rs` | the catalog with which a new statement is planned |
 //! | `plans.rs`, `plan_cache.rs` | chooses the plan that runs; the node's cache of prepared statements |
 //! | `attempt.rs`, `execution.rs`, `stream.rs` | retries; rows and tags; rows that are not fetched yet |
+//! | `rivals.rs` | keeps other writers out of the way of a statement that keeps failing |
 //! | `start.rs` | which statements run before they have an S, or at a stale one |
 //! | `environment.rs`, `effects.rs` | the input of expressions, and their side effects on the session |
 //! | `declared.rs` | parameters and rows of named types |
@@ -17,6 +19,7 @@
 //! | `command.rs` | dispatches the statements that have no plan |
 //! | `standalone.rs` | statements that refuse a transaction block, such as VACUUM |
 
+mod analysis;
 mod attempt;
 mod closed;
 mod command;
@@ -31,6 +34,7 @@ pub(super) mod named;
 pub(super) mod plan_cache;
 mod plans;
 pub(crate) mod prepared;
+mod rivals;
 mod simple;
 mod special;
 mod standalone;

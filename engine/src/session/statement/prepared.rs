@@ -11,10 +11,10 @@
 //! Invariant: a plan runs only with a catalog in which its [`Basis`] holds; after uncommitted DDL, statements are
 //! planned afresh.
 
+use super::analysis::{Analysis, Text};
 use super::declared::{Declared, declared};
 use super::plans::Values;
 use crate::error::{Error, SqlState};
-use crate::session::transaction::begin::{Purpose, Start};
 use crate::session::{ColumnDesc, Session, TransactionStatus};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -26,8 +26,7 @@ use quorate_planner::catalog::{Basis, CatalogView, SearchPath, TableId};
 use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
 use quorate_planner::plan::{OutputColumn, Plan};
 use quorate_planner::{compile, optimizer};
-use quorate_txn::{First, Gate, Isolation};
-use quorate_types::error::wants_restart;
+use quorate_txn::{Gate, Isolation};
 use quorate_types::{Type, Value, stable};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -216,6 +215,7 @@ impl Session {
             && !self.has_overlay()
             && let Some(known) = self.gateway.plans.get(key)
             && self.is_fresh(&known)
+            && !self.awaits_catalog()
         {
             self.refuse_in_failed(&known.statement.kind)?;
             return Ok(known);
@@ -270,77 +270,8 @@ impl Session {
             .then(|| self.described(prepared.sql.clone(), prepared.statement.clone()))
     }
 
-    /// Plans a statement in a transaction, which is not kept if none was open.
-    pub(in crate::session) async fn analyse(
-        &mut self,
-        sql: Arc<str>,
-        statement: Statement,
-        given: Vec<Option<Type>>,
-        literals: bool,
-    ) -> Result<Arc<Prepared>, Error> {
-        let was_open = self.block.is_some();
-        self.read_as_of(statement.as_of)?;
-        let mut result = None;
-        if !was_open && self.gateway.client.is_spread() && statement.as_of.is_none() {
-            result = self.analyse_deferred(&sql, &statement, &given, literals).await;
-        }
-        let result = match result {
-            Some(result) => result,
-            None => self
-                .ensure_transaction_for_statement()
-                .await
-                .and_then(|()| self.plan_new(sql, statement, given, literals)),
-        };
-        if !was_open {
-            self.abandon().await;
-        }
-        if result.is_ok() && self.gateway.statistics.lacks_stored() {
-            self.load_statistics().await;
-        }
-        result
-    }
-
-    /// Plans with the node's catalog, and asks for an S only if the outcome shows anything of it: each execution checks the plan
-    /// anyway. `None` if the catalog is out of date.
-    #[crate::boxed]
-    async fn analyse_deferred(
-        &mut self,
-        sql: &Arc<str>,
-        statement: &Statement,
-        given: &[Option<Type>],
-        literals: bool,
-    ) -> Option<Result<Arc<Prepared>, Error>> {
-        if let Err(error) =
-            self.ensure_transaction_of(First::Read, Start::Defer, Purpose::Statement, self.gateway.runtime.now()).await
-        {
-            return Some(Err(error));
-        }
-        let result = self.plan_new(sql.clone(), statement.clone(), given.to_vec(), literals);
-        if result.as_ref().is_ok_and(|prepared| prepared.columns.is_none() && prepared.parameters.is_empty()) {
-            return Some(result);
-        }
-        match self.confirm().await {
-            Ok(()) => Some(result),
-            Err(error) if wants_restart(&error) => {
-                self.abandon().await;
-                None
-            }
-            Err(error) => Some(Err(error)),
-        }
-    }
-
-    fn plan_new(
-        &self,
-        sql: Arc<str>,
-        statement: Statement,
-        given: Vec<Option<Type>>,
-        literals: bool,
-    ) -> Result<Arc<Prepared>, Error> {
-        let view = self.view()?;
-        let actor = Some(&*self.identity.actor);
-        let context = BindContext { catalog: view, path: &self.path, sql: &sql, parameters: &given, literals, actor };
-        let (plan, basis) = self.plan(&statement, context, Values::Unknown)?;
-        plan.needs.check_schemas(view, &self.identity.actor)?;
+    pub(super) fn new_prepared(&self, text: Text, (plan, basis): Analysis) -> Result<Arc<Prepared>, Error> {
+        let Text { sql, statement, given, literals } = text;
         let parameters = plan.parameters.clone();
         let planned = self.planned(plan, basis)?;
         Ok(Arc::new(Prepared {
@@ -362,7 +293,7 @@ impl Session {
     }
 
     /// Plans a statement, unless that is cancelled or takes too long.
-    fn plan(
+    pub(super) fn plan(
         &self,
         statement: &Statement,
         context: BindContext<'_>,
@@ -494,6 +425,12 @@ impl Session {
         prepared.analysed.1.as_deref().is_some_and(holds)
     }
 
+    /// Whether the next statement will run with a catalog that another node has announced, and that this one has not read yet.
+    fn awaits_catalog(&self) -> bool {
+        self.gateway.client.posted_catalog().0 > self.gateway.catalog.latest_version()
+            && self.block.as_ref().is_none_or(|block| block.view.is_none() || block.follows_catalog())
+    }
+
     /// Shares a statement with other sessions, if it fits the newest catalog.
     fn share(&self, key: String, prepared: &Arc<Prepared>) {
         if prepared.analysed.1.as_ref().is_some_and(|basis| self.holds_in_newest(basis)) {
@@ -513,7 +450,7 @@ impl Session {
     /// Whether a statement would be analysed in the same way again, as far as is known here.
     pub(crate) fn is_current(&self, prepared: &Prepared) -> bool {
         let same = self.has_overlay() && prepared.analysed.0.ptr_eq(&self.view_seen());
-        !prepared.is_planned() || same || !self.has_overlay() && self.is_fresh(prepared)
+        !prepared.is_planned() || same || !self.has_overlay() && self.is_fresh(prepared) && !self.awaits_catalog()
     }
 
     fn cache_key(&self, kind: char, text: &str, types: &[Option<Type>]) -> Option<String> {

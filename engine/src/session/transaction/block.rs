@@ -9,6 +9,7 @@
 //! Invariant: `failed` means that the statements so far will never be committed.
 
 use super::commit_trace::LastCommit;
+use super::retry_hint::with_retry_hint;
 use super::savepoint::Savepoint;
 use crate::error::{Error, SqlState};
 use crate::session::statement::stream::Stream;
@@ -243,9 +244,10 @@ impl Session {
 
     /// Commits the open transaction, explicit or implicit.
     pub(crate) async fn commit_block(&mut self) -> Result<(), Error> {
+        let has_read_committed = self.has_read_committed();
         let committed = self.commit_unsettled().await;
         self.state.keeper.settle().await;
-        committed
+        committed.map_err(|error| with_retry_hint(error, has_read_committed))
     }
 
     /// Like `commit_block`, for a statement that may be run again: the session's locks are left as they are.
@@ -292,8 +294,8 @@ impl Session {
                 let _committing = txn.has_writes().then(|| self.job.commit(txn.progress()));
                 match txn.commit().await {
                     Ok(committed) => {
-                        if let Some(changed_at) = committed.commit_id.filter(|_| block.changes_rights) {
-                            self.gateway.client.post_catalog(changed_at).await;
+                        if let Some(changed_at) = committed.commit_id.filter(|_| txn.is_changing_catalog()) {
+                            block.announce(&self.gateway.client, &view, changed_at).await;
                         }
                         if block.changes_subscriptions {
                             Box::pin(quorate_exec::Broadcast::Subscriptions.tell(&self.gateway.client)).await;
@@ -307,6 +309,9 @@ impl Session {
                     }
                     Err(error) => {
                         let error = self.gateway.told(error.into());
+                        if error.is_ambiguous() {
+                            self.state.keeper.needs_fresh_read();
+                        }
                         Err(match token.filter(|_| error.is_ambiguous()) {
                             Some(token) => error.with_txn_token(token.to_string()),
                             None => error,

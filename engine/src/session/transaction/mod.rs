@@ -11,14 +11,20 @@
 //! | `table_lock.rs` | LOCK TABLE, and the statements that wait for it |
 //! | `direct.rs` | the open transaction, for the statements and jobs of subscriptions |
 //! | `rights.rs` | applies the rights of the newest catalog |
+//! | `newer_catalog.rs` | finds objects that are newer than the snapshot |
+//! | `announce.rs` | tells other nodes of a changed catalog |
+//! | `retry_hint.rs` | the hint of 40001 |
 //! | `token.rs` | commit tokens, by which a client finds out how a COMMIT ended |
 //! | `commit_trace.rs` | SHOW COMMIT TRACE |
 
+mod announce;
 pub(super) mod begin;
 pub(super) mod block;
 pub(super) mod commit_trace;
 mod constraints;
 mod direct;
+pub(super) mod newer_catalog;
+pub(super) mod retry_hint;
 mod rights;
 mod savepoint;
 mod snapshot;

@@ -66,7 +66,7 @@ impl Block {
     }
 
     /// Whether each statement sees the newest catalog anyway.
-    fn follows_catalog(&self) -> bool {
+    pub(in crate::session) fn follows_catalog(&self) -> bool {
         self.isolation == Isolation::ReadCommitted && self.as_of.is_none()
     }
 }

@@ -101,6 +101,7 @@ impl Session {
     /// COMMIT PREPARED, ROLLBACK PREPARED.
     pub(in crate::session) async fn finish_prepared(&mut self, gid: &str, commit: bool) -> Result<CommandTag, Error> {
         let verb = if commit { "COMMIT PREPARED" } else { "ROLLBACK PREPARED" };
+        self.state.keeper.needs_fresh_read();
         match self.finish_detached(gid, commit).await {
             Ok(()) => Ok(CommandTag::new(verb)),
             Err(error) => Err(self.gateway.told(error)),

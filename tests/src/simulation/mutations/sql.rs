@@ -73,4 +73,29 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "each statement allocates once more",
         finder: Finder::Test("a_planted_allocation_fails_the_comparison"),
     },
+    Mutation {
+        name: "moved-unrefreshed",
+        what: "a transaction moves to the snapshot of a new table, whatever it has read",
+        finder: Finder::Test("a_transaction_whose_reads_have_changed_cannot_use_a_newer_table"),
+    },
+    Mutation {
+        name: "stale-after-lock",
+        what: "a stale read misses the commits before the session's lock or its COMMIT PREPARED",
+        finder: Finder::Test("a_stale_read_follows_locks_and_prepared_commits"),
+    },
+    Mutation {
+        name: "rivals-never-barred",
+        what: "a statement that is run again never keeps its rivals out",
+        finder: Finder::Test("a_slow_statement_ends_beside_a_steady_writer"),
+    },
+    Mutation {
+        name: "restart-unannounced",
+        what: "nextval passes an open RESTART of its sequence",
+        finder: Finder::Test("nextval_waits_for_an_open_restart"),
+    },
+    Mutation {
+        name: "own-constraint-trusted",
+        what: "VALIDATE CONSTRAINT trusts other writers to check a constraint that they cannot see yet",
+        finder: Finder::Test("a_constraint_that_others_cannot_see_is_validated_at_the_commit"),
+    },
 ];

@@ -32,9 +32,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The name that every transaction locks in shared mode when it closes a gate.
-const ANY: &[u8] = b"G";
+pub(super) const ANY: &[u8] = b"G";
 /// The pauses between two polls of the transactions inside a gate.
-const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(25));
+pub(super) const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(25));
 
 /// One of the gates of an object. A transaction that passes it passes those of the lower levels too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -47,7 +47,7 @@ pub struct Gate {
 pub(crate) type Passed = SmallVec<[Gate; 4]>;
 
 impl Gate {
-    fn name(self) -> Vec<u8> {
+    pub(super) fn name(self) -> Vec<u8> {
         [&b"g"[..], &self.object.to_be_bytes(), &[self.level]].concat()
     }
 
@@ -185,6 +185,11 @@ impl Transaction {
                     continue;
                 }
             };
+            if self.keeper()?.barrier().is_some_and(|holds| holds.admits_owner(&gate.name())) {
+                own.push(gate);
+                continue;
+            }
+            self.keeper()?.needs_fresh_read();
             was_marked = true;
             if self.keeper()?.claims(&gate.name()) {
                 self.lock_name(gate.name(), Sharing::Exclusive, wait).await?;
@@ -197,6 +202,23 @@ impl Transaction {
                 marks.marked.remove(&gate);
             }
         }
+    }
+
+    /// The gates that the transaction has passed.
+    pub fn passed_gates(&self) -> Vec<Gate> {
+        self.gates().open.passes(self.first, |passed| Some(passed.to_vec())).unwrap_or_default()
+    }
+
+    /// Waits until no other session holds a name.
+    ///
+    /// # Errors
+    /// As [`Transaction::claim`].
+    #[crate::boxed]
+    pub async fn await_name(&self, name: Vec<u8>) -> Result<()> {
+        if !self.keeper()?.claims(&name) {
+            self.await_turn(name, LockWait::Wait).await?.release().await;
+        }
+        Ok(())
     }
 
     pub(super) async fn await_turn(&self, name: Vec<u8>, wait: LockWait) -> Result<Arc<Hold>> {

@@ -5,6 +5,7 @@
 //!
 //! Invariant: the lock of a name is at least as strong as its claims.
 
+use super::barrier::Holds;
 use super::hold::Hold;
 use super::key;
 use super::lasting::{self, Lasting};
@@ -19,9 +20,10 @@ use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_storage::Span;
+use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use tokio::sync::Notify;
 
 /// Whether other sessions may hold a name at the same time.
@@ -70,6 +72,8 @@ pub(super) struct Shared {
     number: u64,
     /// The greatest S or commit ID of the session's ended transactions.
     seen: AtomicU64,
+    /// See [`Keeper::needs_fresh_read`].
+    is_behind: AtomicBool,
     /// The S of its last stale transaction. Held for a copy.
     stale: Mutex<Option<Dated>>,
     /// Held for one look or change.
@@ -83,6 +87,8 @@ pub(super) struct State {
     serial: u64,
     /// Whether the task that retakes the session's lost locks is running.
     pub tended: bool,
+    /// The locks of the running statement's [`super::Barrier`].
+    pub barrier: Weak<Holds>,
 }
 
 /// The claims on one name, by [`Sharing`].
@@ -126,14 +132,21 @@ impl Kept {
 impl Keeper {
     /// A keeper without claims.
     pub fn new(client: Client) -> Keeper {
-        let (state, unsettled, lost, loss, waited, seen, stale, habit) = Default::default();
+        let (state, unsettled, lost, loss, waited, seen, is_behind, stale, habit) = Default::default();
         let number = client.shared.sessions.fetch_add(1, Ordering::Relaxed);
-        Keeper(Arc::new(Shared { client, state, unsettled, lost, loss, waited, number, seen, stale, habit }))
+        Keeper(Arc::new(Shared { client, state, unsettled, lost, loss, waited, number, seen, is_behind, stale, habit }))
     }
 
     /// The ID below which the session must not read any more, and the S of its last stale transaction.
     pub(in crate::transaction) fn seen(&self) -> (TxnId, Option<Dated>) {
-        (TxnId(self.0.seen.load(Ordering::Relaxed)), *self.0.stale.lock())
+        let is_behind = self.0.is_behind.load(Ordering::Relaxed) && !planted("stale-after-lock");
+        (TxnId(if is_behind { u64::MAX } else { self.0.seen.load(Ordering::Relaxed) }), *self.0.stale.lock())
+    }
+
+    /// Notes that the session comes after a commit whose ID it does not know, such as that of a lock's former holder. Its next stale
+    /// transaction takes a fresh S.
+    pub fn needs_fresh_read(&self) {
+        self.0.is_behind.store(true, Ordering::Relaxed);
     }
 
     /// Notes that the session has learned of the state at `id`.
@@ -147,6 +160,8 @@ impl Keeper {
 
     pub(in crate::transaction) fn reads_stale(&self, dated: Dated) {
         *self.0.stale.lock() = Some(dated);
+        self.saw(dated.reading.read_id);
+        self.0.is_behind.store(false, Ordering::Relaxed);
     }
 
     /// The time that the session's requests for locks of any kind have taken since the last call.
@@ -287,7 +302,19 @@ impl Keeper {
 
     /// The attempts that others may wait for.
     pub fn attempts(&self) -> Vec<Attempt> {
-        self.0.state.lock().names.values().map(|kept| kept.hold.attempt).collect()
+        let mut all = self.barrier().map(|holds| holds.attempts()).unwrap_or_default();
+        all.extend(self.0.state.lock().names.values().map(|kept| kept.hold.attempt));
+        all
+    }
+
+    /// Whether others may wait for any named lock of the session.
+    pub(super) fn holds_any(&self) -> bool {
+        let state = self.0.state.lock();
+        !state.names.is_empty() || state.barrier.strong_count() > 0
+    }
+
+    pub(super) fn barrier(&self) -> Option<Arc<Holds>> {
+        self.0.state.lock().barrier.upgrade()
     }
 
     /// Adds the locks that a commit must check. For a claim that a row backs, that is only the liveness lock.
@@ -338,6 +365,9 @@ impl Keeper {
     }
 
     async fn take(&self, txn: &Transaction, claim: &Claim, wait: LockWait) -> Result<bool> {
+        if let Some(own) = self.barrier().and_then(|holds| holds.remove(&claim.name)) {
+            own.release().await;
+        }
         loop {
             let (hold, is_holder) = self.prepare(claim, txn.read_id);
             let start = if is_holder { hold.foremost() } else { txn.start };
@@ -403,6 +433,9 @@ impl Transaction {
     pub(in crate::transaction) fn note_seen(&self) {
         if let Some(keeper) = &self.named.keeper {
             keeper.saw(self.read_id);
+            if self.keeps_out {
+                keeper.needs_fresh_read();
+            }
         }
     }
 
@@ -420,6 +453,7 @@ impl Transaction {
         let granted = keeper.covers(claim) || self.in_time(keeper.take(self, claim, wait)).await?;
         if granted {
             keeper.count(claim);
+            keeper.needs_fresh_read();
         }
         Ok(granted)
     }

@@ -100,7 +100,7 @@ impl Drop for Linked<'_> {
 impl Transaction {
     /// Announces that its session may wait as `waiter`; `None` if the session holds no named lock.
     pub(in crate::transaction) fn link(&self, waiter: Owner) -> Option<Linked<'_>> {
-        let keeper = self.named.keeper.as_ref().filter(|keeper| keeper.names() > 0)?.clone();
+        let keeper = self.named.keeper.as_ref().filter(|keeper| keeper.holds_any())?.clone();
         Some(self.link_with(keeper, waiter))
     }
 

@@ -7,12 +7,13 @@
 //! ```
 //! A session's [`Keeper`] counts its claims. Each name is locked by its own attempt, so that it can be released alone;
 //! `links` tells the deadlock detector that these attempts belong together. A `gate` is a name that ordinary statements
-//! pass without a request, until a transaction closes it.
+//! pass without a request, until a transaction closes it, or the `barrier` of a statement that keeps failing.
 //!
 //! Every commit of the session checks the keeper's locks after it has drawn its ID, as it does its row locks.
 //!
 //! Invariant: once a name has been granted to another session, its former holder commits nothing that the new one cannot see.
 
+mod barrier;
 mod change;
 mod gate;
 mod hold;
@@ -26,6 +27,7 @@ use quorate_storage::keys::NAMED_PREFIX;
 use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
 
+pub use barrier::Barrier;
 pub use gate::Gate;
 pub(crate) use gate::{Gates, Passed};
 pub use keeper::{Claim, Keeper, Scope, Sharing};

@@ -14,6 +14,11 @@ fn sides<'m, K, V>(item: DiffItem<'m, 'm, K, V>) -> (&'m K, Option<&'m V>, Optio
 }
 
 impl CatalogView {
+    /// The objects that `later` adds, changes or drops, each as it is here and there.
+    pub fn differences<'c>(&'c self, later: &'c CatalogView) -> Vec<(Option<&'c Shared>, Option<&'c Shared>)> {
+        self.descriptors.diff(&later.descriptors).map(sides).map(|(_, old, new)| (old, new)).collect()
+    }
+
     /// The objects that `later` no longer has.
     pub fn dropped_in<'c>(&'c self, later: &'c CatalogView) -> impl Iterator<Item = &'c Shared> {
         self.descriptors.diff(&later.descriptors).map(sides).filter_map(|(_, old, new)| old.filter(|_| new.is_none()))

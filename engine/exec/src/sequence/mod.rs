@@ -6,10 +6,15 @@
 //! ```
 //! A node runs one refill at a time for each sequence, as a task of its own. Where nodes are far apart a refill takes long, so
 //! a sequence in heavy use gets blocks for about a second, each before the last one has run out.
+//! `change.rs` holds `nextval` off while a transaction restarts or alters the sequence.
 //!
 //! Invariant: a value is given out once, unless the sequence cycles or was set back.
 //! Invariant: a rolled back transaction does not give its values back.
 //! Invariant: a block that was asked for before `setval` is not used after it.
+
+mod change;
+
+pub(crate) use change::{await_change, begin_change};
 
 use crate::catalog::ids::ObjectIds;
 use crate::catalog::store;
@@ -48,6 +53,8 @@ pub struct Sequences {
     /// The next id of a row without a primary key. It starts at a random 63-bit number, so that nodes do not collide.
     rowids: OnceLock<AtomicU64>,
     pub(crate) objects: ObjectIds,
+    /// Counts the announced changes of sequences.
+    announced: AtomicU64,
 }
 
 /// The end of a refill, for all who wait for it.
@@ -63,6 +70,10 @@ struct Supply {
     last: Option<(Instant, i64)>,
     /// The next refill begins when fewer values are left.
     low: i64,
+    /// The number of the announced change for which no value is given out; 0 if there is none.
+    suspension: u64,
+    /// The sequence after the committed change that has replaced this counter.
+    successor: Option<Arc<Sequence>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -155,23 +166,38 @@ impl Sequences {
 
     /// Discards the cached values of a sequence that was set, changed or dropped, and those of a refill that is under way.
     pub fn forget(&self, id: SequenceId) {
-        self.supplies.lock().remove(&id);
+        self.discard(id);
+    }
+
+    /// Like [`Sequences::forget`], and returns the refill. A suspension stays, for the transactions that still know the counter.
+    fn discard(&self, id: SequenceId) -> Option<Refill> {
+        let mut supplies = self.supplies.lock();
+        let Supply { refill, suspension, .. } = supplies.remove(&id)?;
+        if suspension > 0 {
+            supplies.insert(id, Supply { suspension, ..Supply::default() });
+        }
+        refill
     }
 }
 
 /// The counter of a sequence. A sequence that is being created uses its own id.
-pub fn counter_of(facts: &Facts, id: SequenceId) -> SequenceId {
+fn counter_of(facts: &Facts, id: SequenceId) -> SequenceId {
     facts.catalog.sequence(id).map_or(id, |sequence| sequence.counter())
 }
 
-/// The next value, if the node has one cached.
-pub(crate) fn take(facts: &Facts, id: SequenceId) -> Option<i64> {
+/// The next value, if the node has one cached. Only a statement that has been through [`refill`] may follow a changed sequence.
+pub(crate) fn take(facts: &Facts, id: SequenceId, has_refilled: bool) -> Option<i64> {
     let mut supplies = facts.sequences.supplies.lock();
-    let supply = supplies.get_mut(&counter_of(facts, id))?;
+    let mut supply = supplies.get_mut(&counter_of(facts, id))?;
+    let mut newer = None;
+    while supply.suspension > 0 {
+        let counter = newer.insert(supply.successor.clone().filter(|_| has_refilled)?).counter();
+        supply = supplies.get_mut(&counter)?;
+    }
     let value = supply.take()?;
     if supply.low > 0
         && supply.left() < supply.low
-        && let Some(sequence) = facts.catalog.sequence(id)
+        && let Some(sequence) = newer.as_ref().or_else(|| facts.catalog.sequence(id))
     {
         drop(begin_refill(&facts.state.client, facts, sequence, supply, BLOCK));
     }
@@ -196,8 +222,12 @@ pub(crate) fn give_back(facts: &Facts, drawn: Vec<Drawn>) {
 }
 
 /// Waits for a block for this node, for a statement that has waited for `earlier` ones. Other sessions may use it up first.
-pub async fn refill(client: &Client, facts: &Facts, id: SequenceId, earlier: u32) -> Result<()> {
-    let sequence = facts.catalog.sequence(id).ok_or_else(|| gone(id))?;
+pub async fn refill(txn: &mut Transaction, client: &Client, facts: &Facts, id: SequenceId, earlier: u32) -> Result<()> {
+    let sequence = &await_change(txn, facts, id).await?;
+    if sequence.counter() != counter_of(facts, id) {
+        // The change may have emptied a table too, whose old rows would refuse the new values as duplicates.
+        txn.follow_change().await?;
+    }
     let refill = {
         let mut supplies = facts.sequences.supplies.lock();
         let supply = supplies.entry(sequence.counter()).or_default();
@@ -207,6 +237,8 @@ pub async fn refill(client: &Client, facts: &Facts, id: SequenceId, earlier: u32
         begin_refill(client, facts, sequence, supply, BLOCK << (earlier / DOUBLING_AFTER).min(MOST_DOUBLINGS))
     };
     match refill.await {
+        // A change has overtaken the refill. The next call follows it.
+        Ok(Err(_)) if facts.sequences.is_suspended(sequence.counter()) => Ok(()),
         Ok(ended) => ended.map_err(|error| {
             let state = error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR);
             Error::new(state, error.message().to_owned()).with_kind(error.kind()).with_source(error)
@@ -279,7 +311,7 @@ pub async fn last_states(
 /// `setval`
 pub async fn set(client: &Client, facts: &Facts, id: SequenceId, value: i64, called: bool) -> Result<()> {
     let (id, state) = (counter_of(facts, id), SequenceState { last: value, called });
-    let refill = facts.sequences.supplies.lock().remove(&id).and_then(|supply| supply.refill);
+    let refill = facts.sequences.discard(id);
     if let Some(refill) = refill {
         // If it committed second, it would take the values that follow the new one.
         drop(refill.await);
@@ -300,11 +332,14 @@ pub async fn set(client: &Client, facts: &Facts, id: SequenceId, value: i64, cal
 pub async fn state(txn: &mut Transaction, sequence: &Sequence) -> Result<SequenceState> {
     match txn.get(&store::sequence_key(sequence.counter()), None).await? {
         Some(bytes) => SequenceState::from_bytes(&bytes),
-        None => {
-            let message = format!("sequence \"{}\" was changed by another transaction", sequence.name);
-            Err(Error::new(SqlState::SERIALIZATION_FAILURE, message))
-        }
+        None => Err(changed(sequence)),
     }
+}
+
+/// The error for a sequence whose counter is gone.
+pub(crate) fn changed(sequence: &Sequence) -> Error {
+    let message = format!("sequence \"{}\" was changed by another transaction", sequence.name);
+    Error::new(SqlState::SERIALIZATION_FAILURE, message)
 }
 
 async fn take_block(txn: &mut Transaction, sequence: &Sequence, least: i64, paced: i64) -> Result<Block> {

@@ -1,0 +1,102 @@
+//! `default_transaction_isolation`: the level of sessions whose database, role and connection name none.
+//!
+//! A session takes the level when it starts, from its node's copy of the settings.
+
+use super::settings::Values;
+use super::{Inner, Node};
+use crate::Isolation;
+use crate::error::{Error, Result, SqlState};
+use quorate_exec::cluster::SettingStatus;
+use quorate_storage::Feature;
+
+pub(super) const NAME: &str = "default_transaction_isolation";
+const DESCRIPTION: &str = "Isolation level of new sessions: serializable, repeatable read or read committed.";
+/// A level is stored as its position here. The first is the default.
+const LEVELS: [&str; 3] = ["serializable", "repeatable read", "read committed"];
+
+/// A node's knowledge of the setting.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct DefaultLevel {
+    /// The cluster's value, if it has one.
+    stored: Option<u64>,
+    /// Whether `stored` was read since the node started.
+    is_read: bool,
+    /// The value that the node was started with, until it has been offered to the cluster.
+    own: Option<u64>,
+}
+
+/// The value to store for `text`. The default is stored too, so that no node's flag replaces it.
+pub(super) fn parse(text: &str) -> Result<Option<u64>> {
+    let words = text.to_ascii_lowercase().replace(['-', '_'], " ");
+    let place = LEVELS.iter().position(|level| *level == words || words == "default").ok_or_else(|| {
+        let message = format!("invalid value for cluster setting \"{NAME}\": \"{text}\"");
+        Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(DESCRIPTION)
+    })?;
+    Ok(Some(place as u64))
+}
+
+fn show(value: Option<u64>) -> &'static str {
+    value.and_then(|value| LEVELS.get(usize::try_from(value).ok()?)).unwrap_or(&LEVELS[0])
+}
+
+impl Node {
+    /// Makes `level` the cluster's `default_transaction_isolation`, unless it has one. The new sessions of this node get it at once,
+    /// and those of others within seconds, if the cluster has version 6.
+    pub fn offer_default_isolation(&self, level: Isolation) {
+        self.inner.default_level.lock().own = Some(match level {
+            Isolation::Serializable => 0,
+            Isolation::Snapshot => 1,
+            Isolation::ReadCommitted => 2,
+        });
+    }
+}
+
+impl Inner {
+    /// Takes the level from settings that have just been read from the cluster.
+    pub(super) fn adopt_level(&self, stored: &Values) {
+        let mut level = self.default_level.lock();
+        // The value is never removed, so a read without one may only be older.
+        (level.stored, level.is_read) = (stored.get(NAME).copied().or(level.stored), true);
+    }
+
+    /// The level of new sessions, unless it is the built-in one.
+    pub(super) async fn level_of_sessions(&self) -> Result<Option<&'static str>> {
+        if !self.default_level.lock().is_read {
+            self.adopt_level(&self.membership.settings().await?);
+        }
+        Ok(Some(self.level()).filter(|level| *level != LEVELS[0]))
+    }
+
+    fn level(&self) -> &'static str {
+        let level = *self.default_level.lock();
+        show(level.stored.or(level.own))
+    }
+
+    pub(super) fn level_status(&self) -> SettingStatus {
+        SettingStatus {
+            name: NAME,
+            value: self.level().to_owned(),
+            default: LEVELS[0].to_owned(),
+            description: DESCRIPTION,
+        }
+    }
+
+    /// Makes this node's level the cluster's if that has none, and warns if they differ.
+    pub(super) async fn offer_level(&self) -> Result<()> {
+        let own = self.default_level.lock().own;
+        let Some(own) = own.filter(|_| self.running.store.version().has(Feature::DefaultIsolation)) else {
+            return Ok(());
+        };
+        let offer = |stored: Values| -> Values { [(NAME.to_owned(), own)].into_iter().chain(stored).collect() };
+        self.adopt_level(&self.membership.change_settings(offer).await?);
+        self.default_level.lock().own = None;
+        let (own, stored) = (show(Some(own)), self.level());
+        if own != stored {
+            tracing::warn!(
+                "this node was started with {NAME} {own}, but the cluster's {stored} holds; \
+                 to change it: quorate cluster settings --set '{NAME}={own}' TARGET"
+            );
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,138 @@
+//! Keeps other writers away from a statement that they defeat again and again.
+//!
+//! Row locks stop no insert, so a long statement beside a steady writer would never commit. After a few conflicts it closes the gates of
+//! its tables ([`Barrier`]), and only then takes the snapshot of its next attempt:
+//!
+//! ```text
+//!   tables that it changes, or else locks   closed to writes and row locks: a rival that has locked a row must be able to finish
+//!   other tables, at SERIALIZABLE           closed to writes, if the role could do that with LOCK TABLE
+//! ```
+//! Invariant: plain reads are never kept out.
+
+use super::prepared::Planned;
+use crate::error::{Error, SqlState};
+use crate::session::Session;
+use crate::session::cancel::unless_stopped;
+use quorate_exec::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
+use quorate_net::runtime::Instant;
+use quorate_planner::catalog::TableId;
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::plan::{Ddl, PlanBody};
+use quorate_storage::Feature;
+use quorate_storage::mutation::planted;
+use quorate_txn::{Barrier, Error as TxnError, Gate, Isolation, LockWait, RetryReason, Sharing, TxnOptions};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// A barrier stalls whole tables, so short statements get many conflicts before it, and only those that have lost much time get few.
+const MANY_CONFLICTS: u32 = 10;
+const FEW_CONFLICTS: u32 = 3;
+const MUCH_TIME: Duration = Duration::from_secs(1);
+/// A barrier lasts this many times as long as the statement has been retried, so each outlasts the one before.
+const TIME_FACTOR: u32 = 3;
+/// The attempts behind a barrier that give up their age, so that a deadlock ends them and not a client's transaction.
+const YIELDING_ATTEMPTS: u32 = 6;
+
+/// The conflicts of one statement, from its first on.
+pub(super) struct Rivals {
+    since: Instant,
+    conflicts: u32,
+    /// The tables to close: exclusively if the statement must pass the gate itself.
+    tables: BTreeMap<u32, Sharing>,
+    barrier: Option<Barrier>,
+    barred_attempts: u32,
+    /// Gates are closed in descending order. Rivals that pass them in another order than they are closed cause deadlocks.
+    descends: bool,
+}
+
+impl Rivals {
+    fn new(since: Instant) -> Rivals {
+        Rivals { since, conflicts: 0, tables: BTreeMap::new(), barrier: None, barred_attempts: 0, descends: false }
+    }
+
+    fn gates(&self) -> Vec<(Gate, Sharing)> {
+        let level = |sharing| if sharing == Sharing::Exclusive { GATE_OF_ROW_LOCKS } else { GATE_OF_WRITES };
+        let all = self.tables.iter().map(|(&object, &sharing)| (Gate { object, level: level(sharing) }, sharing));
+        if self.descends { all.rev().collect() } else { all.collect() }
+    }
+}
+
+impl Session {
+    /// Notes the tables that an attempt has used. Its transaction must still be open.
+    pub(super) fn note_contested(&self, rivals: &mut Rivals, planned: &Planned) {
+        // Other schema changes keep writers out by themselves, or must not.
+        if matches!(&planned.program.plan.body, PlanBody::Ddl(ddl) if !matches!(**ddl, Ddl::CreateTable(_) | Ddl::Refresh { .. }))
+        {
+            return;
+        }
+        let Some(block) = &self.block else { return };
+        let (Some(txn), Some(catalog)) = (&block.txn, self.rights_view()) else { return };
+        // Only the transaction knows the tables of routines and triggers, but it knows those of earlier statements too.
+        let is_complete = block.statements > 0 && !planned.program.calls_writer();
+        let mut gates = if is_complete { planned.gates.to_vec() } else { txn.passed_gates() };
+        gates.retain(|gate| {
+            catalog.table(TableId(gate.object)).is_some_and(|table| !catalog.is_temporary(table.schema))
+        });
+        let highest = gates.iter().map(|gate| gate.level).fold(GATE_OF_ROW_LOCKS, u8::max);
+        for Gate { object, level } in gates {
+            let rights = self.identity.actor.rights_on(catalog, ObjectClass::Table, object);
+            let may_lock = [Rights::UPDATE, Rights::DELETE, Rights::TRUNCATE].into_iter().any(|it| rights.has(it));
+            if level == highest {
+                rivals.tables.insert(object, Sharing::Exclusive);
+            } else if may_lock && block.isolation == Isolation::Serializable {
+                rivals.tables.entry(object).or_insert(Sharing::Shared);
+            }
+        }
+    }
+
+    /// Counts the failure of an attempt, and keeps rivals out of the next one if there were enough. Returns whether it does.
+    #[crate::boxed]
+    pub(super) async fn resist(&mut self, rivals: &mut Option<Box<Rivals>>, error: &Error) -> Result<bool, Error> {
+        let now = self.gateway.runtime.now();
+        let (rivals, Some(block)) = (rivals.get_or_insert_with(|| Box::new(Rivals::new(now))), &mut self.block) else {
+            return Ok(false);
+        };
+        match std::error::Error::source(error).and_then(|source| source.downcast_ref::<TxnError>()) {
+            Some(TxnError::Retry(RetryReason::ReadConflict | RetryReason::WriteConflict { .. })) => {}
+            Some(TxnError::RestartStatement) if block.isolation == Isolation::ReadCommitted => {}
+            Some(TxnError::Retry(RetryReason::Deadlock { .. })) if rivals.barrier.is_some() => {
+                (rivals.barrier, rivals.descends) = (None, !rivals.descends);
+            }
+            _ => return Ok(false),
+        }
+        rivals.conflicts += 1;
+        // A statement that restarts within its transaction has spent its time waiting for locks, which it keeps.
+        let lost = now - rivals.since;
+        let enough = if lost >= MUCH_TIME && block.txn.is_none() { FEW_CONFLICTS } else { MANY_CONFLICTS };
+        let is_possible = !rivals.tables.is_empty() && self.gateway.client.version().has(Feature::NamedLocks);
+        if rivals.conflicts < enough || !is_possible || planted("rivals-never-barred") {
+            return Ok(false);
+        }
+        rivals.barred_attempts += 1;
+        block.start.take_if(|_| rivals.barred_attempts <= YIELDING_ATTEMPTS);
+        let barrier = rivals.barrier.take().filter(|barrier| now < barrier.until());
+        let barrier = barrier.unwrap_or_else(|| Barrier::new(&self.state.keeper, MUCH_TIME + lost * TIME_FACTOR));
+        let (gates, mut left) = (rivals.gates(), self.time_left());
+        let closed = {
+            let closing = std::pin::pin!(self.close_barrier(&barrier, &gates));
+            unless_stopped(&self.cancel, &self.gateway.runtime, &mut left, closing).await
+        };
+        match closed {
+            Ok(()) => rivals.barrier = Some(barrier),
+            Err(error) if error.is(SqlState::DEADLOCK_DETECTED) || error.is(SqlState::SERIALIZATION_FAILURE) => {}
+            Err(error) => return Err(error),
+        }
+        Ok(rivals.barrier.is_some())
+    }
+
+    async fn close_barrier(&self, barrier: &Barrier, gates: &[(Gate, Sharing)]) -> Result<(), Error> {
+        if let Some(txn) = self.block.as_ref().and_then(|block| block.txn.as_ref()) {
+            // The holder of a gate may be waiting for this transaction's rows.
+            return Ok(barrier.close(txn, gates, LockWait::NoWait).await?);
+        }
+        let mut txn = self.gateway.client.begin(TxnOptions::default()).await?;
+        txn.belongs_to(&self.state.keeper);
+        txn.works_on(self.job.clone());
+        Ok(barrier.close(&txn, gates, LockWait::Wait).await?)
+    }
+}

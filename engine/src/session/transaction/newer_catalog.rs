@@ -1,0 +1,114 @@
+//! Objects that were committed after a transaction took its snapshot.
+//!
+//! PostgreSQL looks names up in the newest catalog at every level. Here a transaction above READ COMMITTED keeps the catalog of its S,
+//! until a statement fails in a way that a newer one may cure:
+//!
+//! ```text
+//!   SERIALIZABLE      S and the catalog move to now, if the rows and definitions that it has used are unchanged
+//!   REPEATABLE READ   the catalog moves alone, if the rows at S fit it; a new table looks empty
+//! ```
+//! Invariant: a statement that succeeds makes no request for this.
+
+use super::block::Block;
+use crate::error::{Error, SqlState};
+use crate::session::cancel::unless_stopped;
+use crate::session::{Gateway, Session};
+use quorate_planner::catalog::{CatalogView, Column, Shared, Table};
+use quorate_storage::Span;
+use quorate_txn::{Isolation, Scan, Transaction, TxnOptions};
+use quorate_types::row::TableKey;
+use std::sync::Arc;
+
+/// The outcome of a look for a newer catalog.
+pub(in crate::session) enum NewerCatalog {
+    /// There is none, or the transaction reads the past.
+    Absent,
+    /// The transaction goes on with it.
+    Taken,
+    /// The transaction has used something that is different in it.
+    Refused(Arc<CatalogView>),
+}
+
+/// Whether an error says that an object, a column or the label of an enum is unknown.
+pub(in crate::session) fn is_unknown_name(error: &Error) -> bool {
+    use SqlState as S;
+    match error.sqlstate() {
+        Some(S::UNDEFINED_TABLE | S::UNDEFINED_COLUMN | S::UNDEFINED_FUNCTION | S::UNDEFINED_OBJECT) => true,
+        Some(S::INVALID_TEXT_REPRESENTATION) => error.message().starts_with("invalid input value for enum"),
+        other => other == Some(S::INVALID_SCHEMA_NAME),
+    }
+}
+
+impl Session {
+    /// Moves the open transaction to the newest catalog, if it can. No statement may be running.
+    #[crate::boxed]
+    pub(in crate::session) async fn seek_newer_catalog(&mut self) -> Result<NewerCatalog, Error> {
+        let keeps = |block: &&Block| block.isolation != Isolation::ReadCommitted && block.as_of.is_none();
+        let txn = self.block.as_ref().filter(keeps).and_then(|block| block.txn.as_ref());
+        let Some(known) = txn.filter(|txn| !txn.is_deferred()).map(Transaction::catalog_id) else {
+            return Ok(NewerCatalog::Absent);
+        };
+        let now = self.gateway.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
+        if now.catalog_id() <= known {
+            return Ok(NewerCatalog::Absent);
+        }
+        self.read_ahead().await;
+        let mut left = self.time_left();
+        let Some(block) = &mut self.block else { return Ok(NewerCatalog::Absent) };
+        let moving = std::pin::pin!(block.move_to(&self.gateway, &now));
+        unless_stopped(&self.cancel, &self.gateway.runtime, &mut left, moving).await
+    }
+}
+
+impl Block {
+    async fn move_to(&mut self, gateway: &Gateway, now: &Transaction) -> Result<NewerCatalog, Error> {
+        let newest = gateway.catalog.at(now).await?;
+        let committed = if self.overlay { &self.base } else { &self.view };
+        let (Some(txn), Some(known)) = (&mut self.txn, committed) else { return Ok(NewerCatalog::Absent) };
+        let has_moved = if self.isolation == Isolation::Snapshot && self.statements > 0 {
+            txn.keep_snapshot();
+            rows_fit(txn, known, &newest).await? && txn.take_catalog_of(now).await?
+        } else {
+            txn.move_to(now).await?
+        };
+        Ok(match &self.view {
+            _ if has_moved => NewerCatalog::Taken,
+            Some(view) if self.overlay => NewerCatalog::Refused(Arc::new(newest.with_changes(known, view))),
+            _ => NewerCatalog::Refused(newest),
+        })
+    }
+}
+
+/// Whether plans that are made with `newest` read the rows at the transaction's S correctly.
+async fn rows_fit(txn: &mut Transaction, known: &CatalogView, newest: &CatalogView) -> Result<bool, Error> {
+    for difference in known.differences(newest) {
+        let fits = match difference {
+            (Some(Shared::Table(old)), Some(Shared::Table(new))) => keeps_rows(old, new),
+            // A large table is filled before it is committed, so S may show a part of it.
+            (None, Some(Shared::Table(new))) => {
+                let rows = Span::new(TableKey::prefix(new.id.0, 0), TableKey::prefix(new.id.0 + 1, 0));
+                txn.scan(Scan { limit: Some(1), looks_only: true, ..Scan::all(rows) }).await?.pairs.is_empty()
+            }
+            _ => true,
+        };
+        if !fits {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Whether older rows have all index entries of `new`, and satisfy the constraints that plans trust.
+fn keeps_rows(old: &Table, new: &Table) -> bool {
+    let fits = |column: &Column| match old.column(column.id) {
+        Some(before) => column.nullable || !before.nullable,
+        // A value that was written into each row is newer than S.
+        None => {
+            column.missing != Default::default() || column.nullable && column.default.is_none() && !column.generated
+        }
+    };
+    new.all_indexes().all(|index| old.index(index.id) == Some(index))
+        && new.columns.iter().all(fits)
+        && (&old.checks, &old.foreign_keys) == (&new.checks, &new.foreign_keys)
+        && (old.partition_of, &old.links.bound) == (new.partition_of, &new.links.bound)
+}

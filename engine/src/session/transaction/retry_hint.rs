@@ -1,0 +1,28 @@
+//! The hint of 40001, which depends on the session's isolation level.
+
+use crate::error::{Error, SqlState};
+use crate::session::Session;
+use crate::session::transaction::block::isolation_of;
+use quorate_txn::Isolation;
+
+const RETRY: &str = "The transaction might succeed if retried.";
+const SWITCH: &str = "Applications that cannot retry may wait for locks instead: \
+                      SELECT quorate.set_cluster_setting('default_transaction_isolation', 'read committed').";
+
+impl Session {
+    /// Whether a default of READ COMMITTED would change nothing for the open transaction, or the next.
+    pub(in crate::session) fn has_read_committed(&self) -> bool {
+        isolation_of(self.settings.derived().isolation) == Isolation::ReadCommitted
+            || self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted)
+    }
+}
+
+/// Replaces the general hint of a conflict. [`Session::has_read_committed`] must be asked before the transaction ends.
+pub(in crate::session) fn with_retry_hint(error: Error, has_read_committed: bool) -> Error {
+    let is_general = error.hint().is_some_and(|hint| hint.starts_with(RETRY) && hint != RETRY);
+    match error.is(SqlState::SERIALIZATION_FAILURE) && is_general {
+        true if has_read_committed => error.with_hint(RETRY),
+        true => error.with_hint(format!("{RETRY} {SWITCH}")),
+        false => error,
+    }
+}
