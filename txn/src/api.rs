@@ -13,7 +13,7 @@ mod locks;
 mod merge;
 pub use blob::Blob;
 pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
-pub use locks::Holding;
+pub use locks::{Extent, Holding, KeepLocks, LockClass, LockTerms};
 pub use merge::{MergeOffer, MergeProposal};
 pub use quorate_base::{LockMode, LockWait};
 
@@ -238,6 +238,15 @@ pub enum Request {
     MayAbsorb(MergeProposal),
     /// Absorbs the sealed right neighbour. [`Reply::Ok`] also if that was done before.
     Absorb(MergeOffer),
+    /// A [`Request::Lock`] with other terms than the ordinary ones. Known since `Feature::LockRules`.
+    LockWith {
+        meta: TxnMeta,
+        reads: Vec<Read>,
+        lock: (LockMode, LockWait),
+        terms: LockTerms,
+        order: u32,
+        held: Option<Grant>,
+    },
 }
 
 /// Names a participant record: the smallest key of the attempt in the range when it was prepared, and the attempt.
@@ -480,6 +489,9 @@ pub enum Reply {
     /// Answer to a [`Request::MayAbsorb`], or to a [`Request::Split`] soon after a merge: try again later. Known since
     /// `Feature::Merges`.
     Busy,
+    /// A [`Reply::Locked`] for rows whose former holder may have committed at `after`, which is above S and above `newest`.
+    /// Known since `Feature::LockRules`.
+    LockedAfter { results: Vec<ReadResult>, newest: Option<TxnId>, grant: Option<Grant>, after: TxnId },
 }
 
 impl Request {

@@ -7,9 +7,11 @@
 //! Invariant: a read with columns promises its keys like any other read: afterwards no transaction writes them at or
 //! below the commit ID, whatever the column.
 
+use crate::api::{Extent, LockMode};
 use crate::{Compare, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::Span;
+use quorate_storage::mutation::planted;
 use std::sync::Arc;
 
 /// The numbers of the columns that a read used, ascending. `None` for all; empty if it relied only on the key's
@@ -23,6 +25,61 @@ pub const DEFINITION: u32 = 0;
 pub const LOCKED: u32 = 1;
 /// As [`LOCKED`], for a transaction that has written rows.
 pub const WRITTEN: u32 = 2;
+
+/// Begins a list whose rest is a filter for [`Compare::passes`]: only a new version that passes it makes the read invalid. Known
+/// since `Feature::LockRules`, like the next two.
+pub(crate) const FILTER: u32 = u32::MAX;
+/// The list of [`ImpliedLock::Parent`].
+const PARENT: u32 = u32::MAX - 1;
+/// Begins the list of [`ImpliedLock::Guard`]; the extent follows.
+const GUARD: u32 = u32::MAX - 2;
+
+/// The lock that a constraint takes at READ COMMITTED. At other levels a read of the key's existence stands for it, and is invalid
+/// while another transaction holds a firm lock that conflicts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ImpliedLock {
+    /// On the row that a foreign key refers to.
+    Parent,
+    /// On a key that is never written, and stands for the index entries that begin with it.
+    Guard(Extent),
+}
+
+impl ImpliedLock {
+    pub(crate) fn mode_and_extent(self) -> (LockMode, Extent) {
+        match self {
+            ImpliedLock::Parent => (LockMode::KeyShare, Extent::WHOLE),
+            ImpliedLock::Guard(extent) => (LockMode::NoKeyUpdate, extent),
+        }
+    }
+
+    pub(crate) fn to_columns(self) -> Columns {
+        Some(match self {
+            ImpliedLock::Parent => [PARENT].into(),
+            ImpliedLock::Guard(extent) => [GUARD].into_iter().chain(extent.to_words()).collect(),
+        })
+    }
+
+    pub(crate) fn of(columns: &[u32]) -> Option<ImpliedLock> {
+        match columns {
+            [PARENT] => Some(ImpliedLock::Parent),
+            [GUARD, extent @ ..] => Some(ImpliedLock::Guard(Extent::from_words(extent))),
+            _ => None,
+        }
+    }
+}
+
+/// Whether a read of `columns` stays valid although a key has got a new version. `None` is an absent key.
+pub(crate) fn survives(compare: &dyn Compare, columns: &[u32], before: Option<&[u8]>, after: Option<&[u8]>) -> bool {
+    match (columns, before, after) {
+        ([FILTER, filter @ ..], _, after) => {
+            after.is_none_or(|after| !compare.passes(after, filter)) || planted("filter-passes-nothing")
+        }
+        (_, Some(before), Some(after)) => {
+            ImpliedLock::of(columns).is_some() || compare.same(before, after, columns) || planted("columns-unseen")
+        }
+        _ => false,
+    }
+}
 
 /// A read that must still be valid when its transaction commits.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]

@@ -76,7 +76,9 @@ fn keys_of(request: &Request) -> Vec<&[u8]> {
         }
     }
     match request {
-        Request::Read { reads, .. } | Request::Lock { reads, .. } => reads.iter().flat_map(of_read).collect(),
+        Request::Read { reads, .. } | Request::Lock { reads, .. } | Request::LockWith { reads, .. } => {
+            reads.iter().flat_map(of_read).collect()
+        }
         Request::Reduce { span, .. } => bounds(span).into(),
         other => {
             let writes = other.prepare().map_or(&[][..], |prepare| &prepare.writes);

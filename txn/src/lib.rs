@@ -50,9 +50,9 @@ mod usage;
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use quorate_derive::boxed;
 
-pub use api::{LockMode, LockWait};
+pub use api::{Extent, KeepLocks, LockMode, LockWait};
 pub use bulletin::Listener;
-pub use columns::{Columns, DEFINITION, LOCKED, ReadSpan, WRITTEN};
+pub use columns::{Columns, DEFINITION, ImpliedLock, LOCKED, ReadSpan, WRITTEN};
 pub use error::{Error, RetryReason};
 pub use ids::{Attempt, Ballot, StartId, TxnId};
 pub use quorate_base::Compare;

@@ -150,8 +150,6 @@ fn rows_are_locked_in_the_order_of_the_query_over_several_ranges() {
     scene("", async |_, mut waiter, mut holder| {
         create_jobs(&mut holder, JOBS[0]).await;
         holder.run("ALTER TABLE job SPLIT AT VALUES (3)").await;
-        // The holder learns of the split before it locks.
-        holder.run("SELECT FROM job").await;
         let held = ["SELECT FROM job WHERE id = 5 FOR UPDATE", "SELECT FROM job WHERE id = 1 FOR UPDATE NOWAIT"];
         assert_eq!(beside(&mut waiter, "SELECT FROM job ORDER BY due FOR UPDATE", &mut holder, held).await, ["", ""]);
     });

@@ -5,6 +5,8 @@
 //! | `locks.rs` | advisory and table locks |
 //! | `locked_rows.rs` | which rows a statement locks |
 //! | `rows.rs` | row locks, upserts, foreign keys and exclusion constraints beside other writers |
+//! | `constraints.rs` | the writers that constraints wait for, and yield to |
+//! | `lock_order.rs` | the order of the holders of a row; savepoints and prepared transactions |
 //! | `schema_changes.rs` | changes of the catalog beside writers, and beside each other |
 //! | `migrations.rs` | open transactions and prepared statements beside new objects, RESTART and VALIDATE CONSTRAINT |
 //! | `retries.rs` | that a retried statement ends, and the default isolation level |
@@ -13,6 +15,8 @@
 //! | `vectors.rs` | the worker and the searches of a vector index |
 //! | `vector_writers.rs` | the notes of its writers |
 
+mod constraints;
+mod lock_order;
 mod locked_rows;
 mod locks;
 mod migrations;

@@ -62,20 +62,29 @@ fn book(room: i32, during: &str) -> String {
     format!("INSERT INTO booking VALUES ({room}, '{during}')")
 }
 
-/// The second writer takes no locks, so at READ COMMITTED too only the validation of the first one's reads is left.
+/// The second writer takes no locks, so only the validation of the first one's reads is left.
 #[test]
 fn a_room_is_not_booked_twice() {
     let play = async |_: &Arc<World>, mut first: Session, mut second: Session| {
         first.run(BOOKINGS).await;
         let mut commits = Vec::new();
-        for (room, level) in (0..).zip(["SERIALIZABLE", "REPEATABLE READ", "READ COMMITTED"]) {
+        for (room, level) in (0..).zip(["SERIALIZABLE", "REPEATABLE READ"]) {
             first.run(&format!("BEGIN ISOLATION LEVEL {level}; {}", book(room, "[500,502)"))).await;
             second.run(&book(room, "[0,1000)")).await;
             commits.push(first.code("COMMIT").await);
         }
         commits
     };
-    assert_eq!(["exclusion-unread", ""].map(|bug| scene(bug, play)), [["", "", ""], ["40001"; 3]]);
+    assert_eq!(["exclusion-unread", ""].map(|bug| scene(bug, play)), [["", ""], ["40001"; 2]]);
+}
+
+#[test]
+fn a_stricter_booking_yields_to_one_at_read_committed() {
+    scene("", async |_, mut stricter, mut holder| {
+        holder.run(BOOKINGS).await;
+        let codes = beside(&mut stricter, &book(1, "[0,1000)"), &mut holder, [&book(1, "[500,502)"), "SELECT 1"]).await;
+        assert_eq!(codes, ["23P01", ""]);
+    });
 }
 
 #[test]

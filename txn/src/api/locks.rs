@@ -12,3 +12,71 @@ pub struct Holding {
     /// The identifier that the range gave to these locks.
     pub grant: Grant,
 }
+
+/// The terms of a lock beside its mode. Known since `Feature::LockRules`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct LockTerms {
+    pub class: LockClass,
+    pub keep: KeepLocks,
+    pub extent: Extent,
+}
+
+impl LockTerms {
+    /// The terms of a request that names none.
+    pub const ORDINARY: LockTerms =
+        LockTerms { class: LockClass::Ordinary, keep: KeepLocks::All, extent: Extent::WHOLE };
+}
+
+/// The transactions that a lock keeps out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub enum LockClass {
+    /// The lock of a constraint above READ COMMITTED. It conflicts only with firm locks: among stricter transactions, the
+    /// validation of reads enforces constraints.
+    Implied,
+    /// Any other lock above READ COMMITTED.
+    Ordinary,
+    /// A lock at READ COMMITTED, whose client does not expect to retry.
+    Firm,
+}
+
+/// The keys whose locks stay after the request that has waited for them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum KeepLocks {
+    All,
+    /// The keys without a value, which the transaction is about to insert.
+    Absent,
+    /// None: the lock is of instant duration.
+    Nothing,
+}
+
+/// The part of a key that is locked, as an interval that includes both ends. Locks conflict only if their extents overlap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct Extent {
+    pub low: u64,
+    pub high: u64,
+}
+
+impl Extent {
+    /// The extent of a lock on the whole key.
+    pub const WHOLE: Extent = Extent { low: 0, high: u64::MAX };
+
+    /// Whether the two have a position in common.
+    pub fn overlaps(self, other: Extent) -> bool {
+        self.low <= other.high && other.low <= self.high
+    }
+
+    pub(crate) fn covers(self, other: Extent) -> bool {
+        self.low <= other.low && other.high <= self.high
+    }
+
+    /// Its form in a list of [columns](crate::Columns).
+    pub fn to_words(self) -> [u32; 4] {
+        [self.low >> 32, self.low, self.high >> 32, self.high].map(|half| half as u32)
+    }
+
+    /// The inverse of [`Extent::to_words`]. Any other list stands for the whole key.
+    pub fn from_words(words: &[u32]) -> Extent {
+        let join = |at: usize| u64::from(words[at]) << 32 | u64::from(words[at + 1]);
+        if words.len() == 4 { Extent { low: join(0), high: join(2) } } else { Extent::WHOLE }
+    }
+}

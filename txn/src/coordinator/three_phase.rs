@@ -44,6 +44,8 @@ pub struct Plan {
     /// The prepare for the arbiter, sent only if the arbiter is needed.
     reserve: Option<Prepare>,
     drawn: Option<CommitIds>,
+    /// The commit ID must be above it.
+    above: TxnId,
     /// Locks that the transaction must still have.
     locks: Vec<(Span, Holding)>,
 }
@@ -117,13 +119,25 @@ impl Plan {
             first.reads.extend(catalog.1.iter().cloned());
         }
         let (drawn, locks) = (None, Vec::new());
-        Plan { meta, prepares, reads, shape, catalog, participants, acceptors, reserve, drawn, locks }
+        Plan {
+            meta,
+            prepares,
+            reads,
+            shape,
+            catalog,
+            participants,
+            acceptors,
+            reserve,
+            drawn,
+            above: meta.read_id,
+            locks,
+        }
     }
 
-    /// Adds the locks that the transaction was granted and must still hold.
+    /// Adds the locks that the transaction was granted and must still hold, and the ID up to which others have held them.
     #[must_use]
-    pub fn holding(self, locks: Vec<(Span, Holding)>) -> Plan {
-        Plan { locks, ..self }
+    pub fn holding(self, locks: Vec<(Span, Holding)>, former: TxnId) -> Plan {
+        Plan { locks, above: self.above.max(former), ..self }
     }
 
     /// Adds a commit ID that was allocated together with the attempt's S.
@@ -262,7 +276,7 @@ impl Coordinator {
     /// A commit ID above the confirmed S and not below `bound`. It is therefore above every commit acknowledged before
     /// the transaction began, and above every promise that the participants had made when they voted.
     async fn commit_ids(&self, plan: &Plan, bound: TxnId) -> Result<CommitIds> {
-        let above = plan.meta.read_id.max(TxnId(bound.0.saturating_sub(1)));
+        let above = plan.above.max(TxnId(bound.0.saturating_sub(1)));
         match plan.drawn.filter(|drawn| drawn.commit_id > above) {
             _ if plan.shape.changes_catalog => self.oracle.catalog_commit_id(above).await,
             Some(drawn) => Ok(drawn),

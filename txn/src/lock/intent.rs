@@ -51,6 +51,8 @@ pub struct Holder {
     pub keys: Keys,
     /// The ID of the rows under its reserved keys, once there may be any.
     pub fill_id: Option<TxnId>,
+    /// Set if its volatile locks are stored, and last until it is decided: a span that covers them.
+    pub locked: Option<Span>,
 }
 
 impl Holder {
@@ -59,7 +61,19 @@ impl Holder {
         let Core { state, min_commit_id, .. } = header.core;
         let (detached, is_early, siblings, fill_id) = Default::default();
         let (start, commit_id) = (header.start, header.core.only_commit_id(detached));
-        Holder { record, start, state, min_commit_id, commit_id, detached, is_early, siblings, keys, fill_id }
+        Holder {
+            record,
+            start,
+            state,
+            min_commit_id,
+            commit_id,
+            detached,
+            is_early,
+            siblings,
+            keys,
+            fill_id,
+            locked: None,
+        }
     }
 
     /// The ID of rows that have to be undone.

@@ -5,6 +5,7 @@
 //!   latches      key -> write in flight, readable below          until the entry is applied
 //!  intents      key -> prepared attempt, readable below         until the key is resolved; also in the engine
 //!  locks        key -> holders and queue (four modes)           until the transaction ends; only here, but handed on
+//!  former       key -> commit ID of its last holder             the next holder needs C above it
 //!  recent       key -> newest commit ID                         answers "changed since?" without the engine
 //!  vacant       span -> nothing visible in it as of an ID       scans begin behind the tombstones
 //! ```
@@ -12,16 +13,18 @@
 //! wait only for a write at or below S that is in flight at that moment (a latch or an intent).
 //!
 //! A blocked request holds a [`Ticket`], which the table later reports as woken. The request then starts over, except
-//! for volatile locks, which are granted in order of age.
+//! for volatile locks, which are granted to the requests in their queue.
 //!
 //! Invariant: a read enters the cache and a write takes its latches under one mutex hold of the participant each, so
 //! that of every two one sees the other.
 //! Invariant: losing all of this loses no promise: the next leader's floor is above every promise of this one.
 
 mod cache;
+mod former;
 mod intent;
 mod keys;
 mod latch;
+mod queue;
 mod recent;
 mod vacant;
 mod volatile;
@@ -32,15 +35,22 @@ use quorate_storage::Span;
 use std::ops::Bound;
 
 pub use cache::{Promise, ReadCache};
+pub use former::FormerHolders;
 pub use intent::{Holder, HolderId, Intents};
 pub use keys::Keys;
 pub use latch::{Latch, Latches, Proposed};
+pub use queue::LockSpec;
 pub use recent::{Change, Recent};
 pub use vacant::{Vacancy, Vacant};
 pub use volatile::{Grant, LockTable, Owner, Travelling, Wake};
 
 /// Bounds for a map by key.
 pub type KeyRange<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
+
+/// Whether a key belongs to a table, and not to the catalog or a named lock.
+pub fn is_of_table(key: &[u8]) -> bool {
+    key.first() >= Some(&quorate_storage::keys::USER_PREFIX)
+}
 
 /// The bounds of one key.
 pub fn point(key: &[u8]) -> KeyRange<'_> {

@@ -1,23 +1,22 @@
 //! Volatile locks: the in-memory locks that statements take and hold until their transaction ends. They avoid aborts,
 //! and enforce named locks; the rows themselves are validated again at commit.
 //!
-//! Each key has holders and a queue ordered by age. A lock is granted when it is compatible with all holders and no older
-//! request waits before it. A request waits for as long as it takes, unless it is refused to end a deadlock
+//! Each key has holders and a queue (`queue.rs`). A request waits for as long as it takes, unless it is refused to end a deadlock
 //! ([`crate::deadlock`]): the table supplies the edges of the wait-for graph.
 //!
 //! All locks of an attempt in one range share one identifier, the [`Grant`]. It is issued with the first lock, moves
 //! with the locks to later leaders and across splits, and is never reused. So a request that names it learns whether
 //! any lock was lost in between.
 //!
-//! Invariant: no two holders of a key have modes that conflict.
+//! Invariant: no lock is granted while another attempt holds one that conflicts.
 //! Invariant: an attempt is in the queue of at most one key per ticket, and in no queue of a key it holds in that mode.
 
 use super::Ticket;
-use crate::api::{Holding, LockMode};
+use super::queue::{Hold, LockQueue, LockSpec, Waiter};
+use crate::api::{Holding, KeepLocks, LockClass, LockMode, LockTerms};
 use crate::{Attempt, StartId};
 use bincode::{Decode, Encode};
 use quorate_storage::{RangeId, Span};
-use smallvec::SmallVec;
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 
 /// Bytes of a packed lock besides its key.
@@ -43,6 +42,14 @@ pub struct Travelling {
     holds: Vec<(Vec<u8>, LockMode, u32)>,
 }
 
+impl Travelling {
+    /// The span from the first to the last of its keys and `key`.
+    pub fn span_with(&self, key: &[u8]) -> Span {
+        let keys = || self.holds.iter().map(|(key, ..)| key.as_slice());
+        Span::new(keys().fold(key, Ord::min), Span::point(keys().fold(key, Ord::max)).end)
+    }
+}
+
 /// The transaction that requests a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Owner {
@@ -61,22 +68,6 @@ pub enum Wake {
     Unlocked(Ticket),
 }
 
-#[derive(Clone, Copy, Debug)]
-struct Hold {
-    owner: Owner,
-    mode: LockMode,
-    /// The order of the request that took the lock.
-    order: u32,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Waiter {
-    ticket: Ticket,
-    owner: Owner,
-    mode: LockMode,
-    order: u32,
-}
-
 /// The table's entry for one attempt.
 #[derive(Debug)]
 struct Known {
@@ -86,16 +77,10 @@ struct Known {
     keys: Vec<Vec<u8>>,
 }
 
-#[derive(Debug, Default)]
-struct Entry {
-    holders: SmallVec<[Hold; 1]>,
-    queue: Vec<Waiter>,
-}
-
 /// The volatile locks of a range.
 #[derive(Debug, Default)]
 pub struct LockTable {
-    keys: BTreeMap<Vec<u8>, Entry>,
+    keys: BTreeMap<Vec<u8>, LockQueue>,
     /// An entry outlives its last key until the attempt is released, to show that its locks were released and not lost.
     attempts: BTreeMap<Attempt, Known>,
     waiting: BTreeMap<Ticket, Vec<u8>>,
@@ -112,12 +97,13 @@ impl LockTable {
     }
 
     /// Locks `key`, or queues under `ticket`. Returns whether the lock is held now.
-    pub fn request(&mut self, key: &[u8], owner: Owner, mode: LockMode, order: u32, ticket: Ticket) -> bool {
-        let entry = self.keys.entry(key.to_vec()).or_default();
-        if entry.holds(owner.attempt, mode) {
+    pub fn request(&mut self, key: &[u8], owner: Owner, lock: impl Into<LockSpec>, order: u32, ticket: Ticket) -> bool {
+        let wanted = Hold { owner, lock: lock.into(), order, renewed: order };
+        let entry = self.keys.entry(key.to_vec()).or_insert_with(|| LockQueue::of(key));
+        if entry.renew(wanted) {
             // A lock of order 0 is never released on its own, so it must outlast the stronger one that covers it now.
             if order == 0 && !entry.holders.iter().any(|hold| hold.owner.attempt == owner.attempt && hold.order == 0) {
-                entry.holders.push(Hold { owner, mode, order });
+                entry.holders.push(wanted);
             }
             return true;
         }
@@ -129,14 +115,7 @@ impl LockTable {
             });
             known.keys.push(key.to_vec());
         }
-        if entry.queue.is_empty() && entry.admits(owner.attempt, mode) {
-            entry.holders.push(Hold { owner, mode, order });
-            return true;
-        }
-        let place = entry.queue.partition_point(|waiter| waiter.owner.start <= owner.start);
-        entry.queue.insert(place, Waiter { ticket, owner, mode, order });
-        entry.grant(&mut Vec::new());
-        let granted = entry.holds(owner.attempt, mode);
+        let granted = entry.enter(wanted, ticket);
         if !granted {
             self.waiting.insert(ticket, key.to_vec());
         }
@@ -144,26 +123,30 @@ impl LockTable {
     }
 
     /// Whether a request would have to wait.
-    pub fn would_wait(&self, key: &[u8], owner: Owner, mode: LockMode) -> bool {
-        self.keys.get(key).is_some_and(|entry| {
-            !entry.holds(owner.attempt, mode)
-                && (!entry.admits(owner.attempt, mode)
-                    || entry.queue.first().is_some_and(|first| first.owner.start <= owner.start))
-        })
+    pub fn would_wait(&self, key: &[u8], owner: Owner, lock: impl Into<LockSpec>) -> bool {
+        let lock = lock.into();
+        self.keys.get(key).is_some_and(|entry| !entry.holds(owner.attempt, lock) && entry.blocks(owner, lock))
     }
 
-    /// Whether another transaction than `own` has locked `key` against writers, and `own` has not locked it.
-    pub fn keeps_out(&self, key: &[u8], own: StartId) -> bool {
+    /// Whether another transaction than `own` has locked `key` against writers, and `own` has not locked it. An inserter that is
+    /// about to find the key taken does not stop its deletion.
+    pub fn keeps_out(&self, key: &[u8], own: StartId, is_deletion: bool) -> bool {
         let Some(entry) = self.keys.get(key) else { return false };
-        let is_own = |hold: &Hold| hold.owner.start == own;
-        entry.holders.iter().any(|hold| !is_own(hold) && hold.mode.conflicts(LockMode::NoKeyUpdate))
-            && !entry.holders.iter().any(is_own)
+        let stops = |lock: LockSpec| {
+            lock.mode.conflicts(LockMode::NoKeyUpdate) && !(is_deletion && lock.terms.keep == KeepLocks::Absent)
+        };
+        !entry.holders.iter().any(|hold| hold.owner.start == own) && entry.holders.iter().any(|hold| stops(hold.lock))
+    }
+
+    /// The locks on the keys of `span`, with the transactions that hold them.
+    pub fn within(&self, span: &Span) -> impl Iterator<Item = (&[u8], StartId, LockSpec)> {
+        let locked = self.keys.range::<[u8], _>(super::bounds(span));
+        locked.flat_map(|(key, entry)| entry.holders.iter().map(|hold| (key.as_slice(), hold.owner.start, hold.lock)))
     }
 
     /// Whether a transaction other than `own` has locked a key in `span`.
     pub fn foreign_within(&self, span: &Span, own: StartId) -> bool {
-        let mut locked = self.keys.range::<[u8], _>(super::bounds(span));
-        locked.any(|(_, entry)| entry.holders.iter().any(|hold| hold.owner.start != own))
+        self.within(span).any(|(_, holder, _)| holder != own)
     }
 
     /// Takes a waiting request out of its queue.
@@ -173,7 +156,7 @@ impl LockTable {
             return wakes;
         };
         if let Some(entry) = self.keys.get_mut(&key) {
-            entry.queue.retain(|waiter| waiter.ticket != ticket);
+            entry.waiters.retain(|waiter| waiter.ticket != ticket);
         }
         self.settle(&key, &mut wakes);
         wakes
@@ -204,7 +187,9 @@ impl LockTable {
         for key in keys {
             let Some(entry) = self.keys.get_mut(&key) else { continue };
             let before = entry.holders.len();
-            let given_back = |hold: &Hold| hold.owner.attempt == attempt && hold.order > after && hold.order <= up_to;
+            // The release of rows may arrive after a later request for the same key.
+            let latest = |hold: &Hold| if super::is_of_table(&key) { hold.renewed } else { hold.order };
+            let given_back = |hold: &Hold| hold.owner.attempt == attempt && hold.order > after && latest(hold) <= up_to;
             entry.holders.retain(|hold| !given_back(hold));
             let (changed, known) = (entry.holders.len() < before, entry.knows(attempt));
             if changed {
@@ -220,19 +205,43 @@ impl LockTable {
         wakes
     }
 
+    /// Releases the locks that the request of this order has taken on `keys`.
+    pub fn release_taken(&mut self, attempt: Attempt, order: u32, keys: &[&[u8]]) -> Vec<Wake> {
+        let (mut wakes, mut left) = (Vec::new(), BTreeSet::new());
+        for &key in keys {
+            let Some(entry) = self.keys.get_mut(key) else { continue };
+            entry.holders.retain(|hold| (hold.owner.attempt, hold.order, hold.renewed) != (attempt, order, order));
+            left.extend((!entry.knows(attempt)).then_some(key));
+            self.settle(key, &mut wakes);
+        }
+        if let Some(known) = self.attempts.get_mut(&attempt) {
+            // They are among the attempt's latest keys, so the search from the end is short.
+            let mut kept = Vec::new();
+            while !left.is_empty()
+                && let Some(key) = known.keys.pop()
+            {
+                kept.extend((!left.remove(key.as_slice())).then_some(key));
+            }
+            known.keys.extend(kept.into_iter().rev());
+        }
+        wakes
+    }
+
     /// Packs the locks on keys from `from` on for another leader. Includes all attempts, so that both halves of a split
     /// know each of them.
     pub fn pack(&self, from: &[u8]) -> Vec<Travelling> {
-        let pack = |known: &Known| {
-            let mut holds = Vec::new();
-            for key in known.keys.iter().filter(|key| key.as_slice() >= from) {
-                let own = |hold: &&Hold| hold.owner.attempt == known.owner.attempt;
-                let held = self.keys.get(key).into_iter().flat_map(|entry| &entry.holders).filter(own);
-                holds.extend(held.map(|hold| (key.clone(), hold.mode, hold.order)));
-            }
-            Travelling { owner: known.owner, grant: known.grant, holds }
-        };
-        self.attempts.values().map(pack).collect()
+        self.attempts().filter_map(|attempt| self.pack_attempt(attempt, &|key| key >= from)).collect()
+    }
+
+    /// Packs an attempt's locks on the wanted keys.
+    pub fn pack_attempt(&self, attempt: Attempt, is_wanted: &dyn Fn(&[u8]) -> bool) -> Option<Travelling> {
+        let (known, mut holds) = (self.attempts.get(&attempt)?, Vec::new());
+        for key in known.keys.iter().filter(|key| is_wanted(key)) {
+            let holders = self.keys.get(key).into_iter().flat_map(|entry| &entry.holders);
+            let own = holders.filter(|hold| hold.owner.attempt == attempt);
+            holds.extend(own.map(|hold| (key.clone(), hold.lock.mode, hold.order)));
+        }
+        Some(Travelling { owner: known.owner, grant: known.grant, holds })
     }
 
     /// Whether all locks would take more than about `bytes` when they are packed. Looks no further than that.
@@ -242,10 +251,17 @@ impl LockTable {
 
     /// Installs the locks that an earlier leader had granted. No lock has been requested from this table yet.
     pub fn unpack(&mut self, packed: Vec<Travelling>) {
+        // Terms are not packed, so each lock gets the strongest.
+        let terms = LockTerms { class: LockClass::Firm, ..LockTerms::ORDINARY };
         for Travelling { owner, grant, holds } in packed {
+            // The locks of a prepared transaction may be both handed over and stored.
+            if self.attempts.contains_key(&owner.attempt) {
+                continue;
+            }
             let mut keys: Vec<Vec<u8>> = Vec::with_capacity(holds.len());
             for (key, mode, order) in holds {
-                self.keys.entry(key.clone()).or_default().holders.push(Hold { owner, mode, order });
+                let entry = self.keys.entry(key.clone()).or_insert_with(|| LockQueue::of(&key));
+                entry.holders.push(Hold { owner, lock: LockSpec { mode, terms }, order, renewed: order });
                 if keys.last() != Some(&key) {
                     keys.push(key);
                 }
@@ -260,7 +276,7 @@ impl LockTable {
         self.cut_at = self.last.number;
         self.waiting.clear();
         for entry in self.keys.values_mut() {
-            entry.queue.clear();
+            entry.waiters.clear();
         }
         self.keys.retain(|_, entry| !entry.holders.is_empty());
         for (attempt, known) in &mut self.attempts {
@@ -283,15 +299,15 @@ impl LockTable {
             let btree_map::Entry::Occupied(mut place) = self.keys.entry(key) else { continue };
             let entry = place.get_mut();
             entry.holders.retain(|hold| hold.owner.attempt != attempt);
-            entry.queue.retain(|waiter| {
-                let stays = waiter.owner.attempt != attempt;
+            entry.waiters.retain(|waiter| {
+                let stays = waiter.wanted.owner.attempt != attempt;
                 if !stays {
                     self.waiting.remove(&waiter.ticket);
                     wakes.push(Wake::Unlocked(waiter.ticket));
                 }
                 stays
             });
-            if entry.settle(&mut self.waiting, &mut wakes) {
+            if settle(entry, &mut self.waiting, &mut wakes) {
                 place.remove();
             }
         }
@@ -301,26 +317,19 @@ impl LockTable {
     /// The attempt whose request waits under `ticket`.
     pub fn waits_as(&self, ticket: Ticket) -> Option<Attempt> {
         let entry = self.keys.get(self.waiting.get(&ticket)?)?;
-        entry.queue.iter().find(|waiter| waiter.ticket == ticket).map(|waiter| waiter.owner.attempt)
+        entry.waiters.iter().find(|waiter| waiter.ticket == ticket).map(|waiter| waiter.wanted.owner.attempt)
     }
 
-    /// The wait-for edges: each request waits for its predecessor in the queue, the first for the conflicting holders.
+    /// The edges of the wait-for graph.
     pub fn waits(&self) -> impl Iterator<Item = (Ticket, Owner, Attempt)> {
         let busy = self.waiting.values().collect::<BTreeSet<_>>().into_iter().filter_map(|key| self.keys.get(key));
-        busy.flat_map(|entry| {
-            let first = entry.queue.first().into_iter().flat_map(|first| {
-                let holders = entry.holders.iter().filter(|hold| hold.conflicts(first.owner.attempt, first.mode));
-                holders.map(|hold| (first.ticket, first.owner, hold.owner.attempt))
-            });
-            let rest = entry.queue.windows(2).map(|pair| (pair[1].ticket, pair[1].owner, pair[0].owner.attempt));
-            first.chain(rest)
-        })
+        busy.flat_map(LockQueue::waits)
     }
 
     /// How many requests wait for locks that the attempt holds.
     pub fn waiting_for(&self, attempt: Attempt) -> usize {
         let keys = self.attempts.get(&attempt).into_iter().flat_map(|known| &known.keys);
-        keys.filter_map(|key| self.keys.get(key)).map(|entry| entry.queue.len()).sum()
+        keys.filter_map(|key| self.keys.get(key)).map(|entry| entry.waiters.len()).sum()
     }
 
     /// All locks and waits, by key: holders first, then the queue in its order.
@@ -334,9 +343,14 @@ impl LockTable {
         keys.into_iter().filter_map(|key| self.keys.get_key_value(key)).flat_map(Self::listed)
     }
 
-    fn listed<'a>((key, entry): (&'a Vec<u8>, &'a Entry)) -> impl Iterator<Item = (&'a [u8], LockMode, Attempt, bool)> {
-        let holders = entry.holders.iter().map(move |hold| (key.as_slice(), hold.mode, hold.owner.attempt, true));
-        let queue = entry.queue.iter().map(move |waits| (key.as_slice(), waits.mode, waits.owner.attempt, false));
+    fn listed<'a>(
+        (key, entry): (&'a Vec<u8>, &'a LockQueue),
+    ) -> impl Iterator<Item = (&'a [u8], LockMode, Attempt, bool)> {
+        let holders = entry.holders.iter().map(move |hold| (key.as_slice(), hold.lock.mode, hold.owner.attempt, true));
+        let queue = entry
+            .waiters
+            .iter()
+            .map(move |Waiter { wanted, .. }| (key.as_slice(), wanted.lock.mode, wanted.owner.attempt, false));
         holders.chain(queue)
     }
 
@@ -360,57 +374,22 @@ impl LockTable {
 
     /// Grants `key` to the waiters that can have it, and forgets the key if no holder or waiter is left.
     fn settle(&mut self, key: &[u8], wakes: &mut Vec<Wake>) {
-        if self.keys.get_mut(key).is_some_and(|entry| entry.settle(&mut self.waiting, wakes)) {
+        if self.keys.get_mut(key).is_some_and(|entry| settle(entry, &mut self.waiting, wakes)) {
             self.keys.remove(key);
         }
     }
 }
 
-impl Hold {
-    fn conflicts(&self, attempt: Attempt, mode: LockMode) -> bool {
-        self.owner.attempt != attempt && self.mode.conflicts(mode)
-    }
-}
-
-impl Entry {
-    fn holds(&self, attempt: Attempt, mode: LockMode) -> bool {
-        self.holders.iter().any(|hold| hold.owner.attempt == attempt && hold.mode >= mode)
-    }
-
-    fn knows(&self, attempt: Attempt) -> bool {
-        self.holders.iter().any(|hold| hold.owner.attempt == attempt)
-            || self.queue.iter().any(|waiter| waiter.owner.attempt == attempt)
-    }
-
-    fn admits(&self, attempt: Attempt, mode: LockMode) -> bool {
-        !self.holders.iter().any(|hold| hold.conflicts(attempt, mode))
-    }
-
-    /// Grants the key to the waiters that can have it. Returns whether no holder or waiter is left.
-    fn settle(&mut self, waiting: &mut BTreeMap<Ticket, Vec<u8>>, wakes: &mut Vec<Wake>) -> bool {
-        let first = wakes.len();
-        self.grant(wakes);
-        for wake in &wakes[first..] {
-            if let Wake::Granted(ticket) = wake {
-                waiting.remove(ticket);
-            }
-        }
-        self.holders.is_empty() && self.queue.is_empty()
-    }
-
-    fn grant(&mut self, wakes: &mut Vec<Wake>) {
-        while let Some(&first) = self.queue.first() {
-            if !self.admits(first.owner.attempt, first.mode) {
-                return;
-            }
-            self.queue.remove(0);
-            // A weaker lock stays beside a stronger one, since that may be released first.
-            if !self.holds(first.owner.attempt, first.mode) {
-                self.holders.push(Hold { owner: first.owner, mode: first.mode, order: first.order });
-            }
-            wakes.push(Wake::Granted(first.ticket));
+/// Grants a key to the waiters that can have it. Returns whether no holder or waiter is left.
+fn settle(entry: &mut LockQueue, waiting: &mut BTreeMap<Ticket, Vec<u8>>, wakes: &mut Vec<Wake>) -> bool {
+    let first = wakes.len();
+    entry.grant(wakes);
+    for wake in &wakes[first..] {
+        if let Wake::Granted(ticket) = wake {
+            waiting.remove(ticket);
         }
     }
+    entry.is_empty()
 }
 
 #[cfg(test)]
@@ -418,6 +397,9 @@ mod tests {
     use super::*;
     use crate::TxnId;
     use LockMode::{KeyShare, NoKeyUpdate, Share, Update};
+
+    /// The key of a named lock, whose queue is fair.
+    const NAME: &[u8] = &[quorate_storage::keys::NAMED_PREFIX];
 
     /// The transaction of this age (smaller is older).
     fn txn(age: u64) -> Owner {
@@ -453,11 +435,11 @@ mod tests {
     #[test]
     fn sharers_enter_together_and_do_not_overtake_an_older_updater() {
         let mut locks = LockTable::default();
-        assert!(locks.request(b"k", txn(2), Share, 0, Ticket(2)));
-        assert!(locks.request(b"k", txn(4), Share, 0, Ticket(4)));
-        assert!(!locks.request(b"k", txn(3), Update, 0, Ticket(3)));
-        assert!(!locks.request(b"k", txn(5), Share, 0, Ticket(5)), "behind the older updater");
-        assert!(locks.request(b"k", txn(1), Share, 0, Ticket(1)), "older than the updater");
+        assert!(locks.request(NAME, txn(2), Share, 0, Ticket(2)));
+        assert!(locks.request(NAME, txn(4), Share, 0, Ticket(4)));
+        assert!(!locks.request(NAME, txn(3), Update, 0, Ticket(3)));
+        assert!(!locks.request(NAME, txn(5), Share, 0, Ticket(5)), "behind the older updater");
+        assert!(locks.request(NAME, txn(1), Share, 0, Ticket(1)), "older than the updater");
         for sharer in [1, 2] {
             assert_eq!(locks.release(txn(sharer).attempt), []);
         }
@@ -471,12 +453,12 @@ mod tests {
         let waits = |locks: &LockTable| -> Vec<(u64, u64)> {
             locks.waits().map(|(ticket, _, holder)| (ticket.0, holder.counter)).collect()
         };
-        assert!(locks.request(b"a", txn(1), Share, 0, Ticket(1)));
-        assert!(locks.request(b"a", txn(2), Share, 0, Ticket(2)));
+        assert!(locks.request(NAME, txn(1), Share, 0, Ticket(1)));
+        assert!(locks.request(NAME, txn(2), Share, 0, Ticket(2)));
         assert!(locks.request(b"b", txn(9), Update, 0, Ticket(9)));
         assert_eq!(waits(&locks), []);
-        assert!(!locks.request(b"a", txn(1), Update, 0, Ticket(3)));
-        assert!(!locks.request(b"a", txn(4), Share, 0, Ticket(4)));
+        assert!(!locks.request(NAME, txn(1), Update, 0, Ticket(3)));
+        assert!(!locks.request(NAME, txn(4), Share, 0, Ticket(4)));
         assert_eq!(waits(&locks), [(3, 2), (4, 1)], "own locks are in nobody's way");
         assert_eq!(locks.release(txn(2).attempt), [Wake::Granted(Ticket(3))]);
         assert_eq!(waits(&locks), [(4, 1)]);
@@ -485,13 +467,24 @@ mod tests {
     #[test]
     fn a_cancelled_waiter_makes_way() {
         let mut locks = LockTable::default();
-        assert!(locks.request(b"k", txn(3), Share, 0, Ticket(3)));
-        assert!(!locks.request(b"k", txn(1), Update, 0, Ticket(1)));
-        assert!(!locks.request(b"k", txn(2), Share, 0, Ticket(2)));
-        assert!(locks.would_wait(b"k", txn(4), Share));
+        assert!(locks.request(NAME, txn(3), Share, 0, Ticket(3)));
+        assert!(!locks.request(NAME, txn(1), Update, 0, Ticket(1)));
+        assert!(!locks.request(NAME, txn(2), Share, 0, Ticket(2)));
+        assert!(locks.would_wait(NAME, txn(4), Share));
         assert_eq!(locks.cancel(Ticket(1)), [Wake::Granted(Ticket(2))]);
-        assert!(!locks.would_wait(b"k", txn(4), Share));
+        assert!(!locks.would_wait(NAME, txn(4), Share));
         assert_eq!(locks.cancel(Ticket(1)), []);
+    }
+
+    #[test]
+    fn a_row_waits_only_for_conflicting_holders() {
+        let mut locks = LockTable::default();
+        assert!(locks.request(b"k", txn(2), KeyShare, 1, Ticket(1)));
+        assert!(!locks.request(b"k", txn(1), Update, 1, Ticket(2)));
+        assert!(locks.request(b"k", txn(2), NoKeyUpdate, 2, Ticket(3)));
+        assert!(!locks.request(b"k", txn(3), Share, 1, Ticket(4)));
+        assert!(locks.waits().all(|(_, _, holder)| holder == txn(2).attempt));
+        assert_eq!(locks.release_taken(txn(2).attempt, 2, &[b"k"]), [Wake::Granted(Ticket(4))]);
     }
 
     #[test]
@@ -516,6 +509,14 @@ mod tests {
         assert_eq!(locks.release_since(txn(1).attempt, 1, 3), woken, "the last was locked again");
         assert!(locks.would_wait(b"a", txn(3), Update) && !locks.would_wait(b"a", txn(3), Share));
         assert_eq!(locks.grant_of(txn(1).attempt), grant, "nothing was lost");
+    }
+
+    #[test]
+    fn a_late_release_spares_a_row_that_was_locked_again() {
+        let mut locks = LockTable::default();
+        assert!(locks.request(b"k", txn(1), Update, 1, Ticket(1)) && locks.request(b"k", txn(1), Update, 2, Ticket(2)));
+        locks.release_since(txn(1).attempt, 0, 1);
+        assert!(locks.would_wait(b"k", txn(2), Share));
     }
 
     #[test]

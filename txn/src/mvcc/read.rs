@@ -13,6 +13,9 @@ use std::iter::Peekable;
 
 /// The cost of visiting a key besides its own bytes, counted in bytes.
 const LOOK_BYTES: usize = 256;
+
+/// Whether a read stays valid although a key has changed from one value to another; `None` is an absent key.
+type Harmless<'a> = &'a dyn Fn(Option<&[u8]>, Option<&[u8]>) -> bool;
 /// The cost of a search in History, counted in bytes.
 pub(super) const SEARCH_BYTES: usize = 1024;
 /// The cost of a tombstone besides its key, counted in bytes.
@@ -179,12 +182,12 @@ impl<'a> Versions<'a> {
     }
 
     /// Searches `span` for a key with a version or tombstone in `(from, to]`. Ignores a key whose values at `from` and
-    /// at `to` both exist and are the `same`. Subtracts the bytes visited from `room`, and stops when that is used up.
+    /// at `to` count as the `same`. Subtracts the bytes visited from `room`, and stops when that is used up.
     pub fn changed_in(
         &self,
         span: &Span,
         interval: (TxnId, TxnId),
-        same: &dyn Fn(&[u8], &[u8]) -> bool,
+        same: Harmless<'_>,
         room: &mut usize,
     ) -> Result<Looked, Error> {
         if let Some(key) = span.single_key() {
@@ -212,22 +215,15 @@ impl<'a> Versions<'a> {
         Ok(Looked::Unchanged)
     }
 
-    fn changed(
-        &self,
-        key: &[u8],
-        top: &Top,
-        (from, to): (TxnId, TxnId),
-        same: &dyn Fn(&[u8], &[u8]) -> bool,
-    ) -> Result<bool, Error> {
+    fn changed(&self, key: &[u8], top: &Top, (from, to): (TxnId, TxnId), same: Harmless<'_>) -> Result<bool, Error> {
         if top.newest.id <= from {
             return Ok(false);
         }
         let Some(after) = self.as_of(key, top.clone(), to)?.filter(|version| version.id > from) else {
             return Ok(false);
         };
-        let Some(after) = after.value else { return Ok(true) };
         let before = self.as_of(key, top.clone(), from)?.and_then(|version| version.value);
-        Ok(!before.is_some_and(|before| same(&before, &after)))
+        Ok(!same(before.as_deref(), after.value.as_deref()))
     }
 
     /// The newest version of `key`: the intent is looked for first, see [`super::unresolved`].

@@ -175,7 +175,9 @@ fn seen(versions: Versions<'_>, steps: u64) -> Vec<String> {
         }
         seen.extend((0..8).map(|key| format!("{:?}", versions.read_at(&[key], at))));
         for to in ids().filter(|to| at <= *to) {
-            let changed = |span| versions.changed_in(&span, (at, to), &|one, other| one == other, &mut 10_000).unwrap();
+            let changed = |span| {
+                versions.changed_in(&span, (at, to), &|one, other| one.is_some() && one == other, &mut 10_000).unwrap()
+            };
             seen.push(format!("{:?}", changed(Span::new([0], [8]))));
             seen.extend((0..8).map(|key| format!("{:?}", changed(Span::point(&[key])))));
         }

@@ -2,10 +2,10 @@
 
 use super::registers::superseded_latch;
 use super::state::{RAISING, State, WHOLE_RANGE};
-use crate::api::{Base, Prepare, Read, TxnMeta, Write};
-use crate::lock::{self, Change, Holder, Latch, Own};
+use crate::api::{Base, LockClass, LockTerms, Prepare, Read, TxnMeta, Write};
+use crate::lock::{self, Change, Holder, Latch, LockSpec, Own};
 use crate::mvcc::Unresolved;
-use crate::{Attempt, ReadSpan, TxnId};
+use crate::{Attempt, ImpliedLock, ReadSpan, TxnId};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_storage::sorted::{self, KeyBounds};
@@ -29,7 +29,7 @@ pub(super) enum Block {
     Forgotten,
     /// This key is held by an attempt that must not be waited for, whose commit ID will be at least this.
     Held(Vec<u8>, TxnId),
-    /// Another transaction has locked this key, which the request writes without a lock. The request does not wait,
+    /// Another transaction has locked this key, which the request writes or implies a lock on. The request does not wait,
     /// since its intents in other ranges could be blocking that transaction.
     Locked(Vec<u8>),
 }
@@ -166,12 +166,34 @@ impl State {
             }
         }
         self.saw(to);
+        spans.iter().try_for_each(|read| self.order_locks(meta, read, to))?;
         let mut changes = Vec::with_capacity(spans.len());
         for ReadSpan { span, since, .. } in spans {
             self.cache.promise_span(span, to, meta.attempt);
             changes.push(self.recent.changed(span, since.unwrap_or(from), to));
         }
         Ok(changes)
+    }
+
+    /// Notes that later holders of the locks which a read has taken or implies must commit above `id`. Refuses an implied lock that is
+    /// not free.
+    fn order_locks(&mut self, meta: &TxnMeta, read: &ReadSpan, id: TxnId) -> Result<(), Block> {
+        let implied = read.columns.as_deref().and_then(ImpliedLock::of).filter(|_| !planted("implied-lock-unchecked"));
+        let implied = implied.map(ImpliedLock::mode_and_extent).map(|(mode, extent)| LockSpec {
+            mode,
+            terms: LockTerms { class: LockClass::Implied, extent, ..LockTerms::ORDINARY },
+        });
+        for (key, holder, lock) in self.locks.within(&read.span) {
+            if holder == meta.start {
+                self.former.note(&Span::point(key), lock, id, meta.attempt);
+            } else if implied.is_some_and(|implied| implied.conflicts(lock)) {
+                return Err(Block::Locked(key.to_vec()));
+            }
+        }
+        if let Some(lock) = implied {
+            self.former.note(&read.span, lock, id, meta.attempt);
+        }
+        Ok(())
     }
 
     /// Latches the record and keys of a path-ONE commit; readers below its commit ID may pass. Promises its reads at
@@ -297,7 +319,7 @@ impl State {
             if busy {
                 return Err(Block::Busy(write.key.clone()));
             }
-            self.not_held(&write.key, prepare, patience, over, &mut unresolved)?;
+            self.not_held((&write.key, write.value.is_none()), prepare, patience, over, &mut unresolved)?;
             if matches!(write.base, Base::Unshared(_))
                 && self.locks.foreign_within(&Span::point(&write.key), prepare.meta.start)
                 && !self.intents.own(&write.key, prepare.own())
@@ -312,7 +334,7 @@ impl State {
     /// key to `unresolved`.
     fn not_held(
         &self,
-        key: &[u8],
+        (key, is_deletion): (&[u8], bool),
         prepare: &Prepare,
         patience: Patience<'_>,
         over: Over,
@@ -322,7 +344,9 @@ impl State {
             Some(holder) if holder.state.is_decided() => unresolved.push(key.to_vec()),
             Some(holder) => return Err(intent_block(key, holder, patience)),
             // A vote replaces its transaction's lock, so another transaction may have been granted the lock since.
-            None if self.locks.keeps_out(key, prepare.meta.start) && !self.intents.own(key, prepare.own()) => {
+            None if self.locks.keeps_out(key, prepare.meta.start, is_deletion)
+                && !self.intents.own(key, prepare.own()) =>
+            {
                 return Err(Block::Locked(key.to_vec()));
             }
             None => {}
@@ -354,7 +378,7 @@ impl State {
         if self.intents.foreign_within(&span, prepare.own()) || self.locks.foreign_within(&span, meta.start) {
             let mut unresolved = Vec::new();
             keys.keys().try_for_each(|key| {
-                self.not_held(key, prepare, Patience::Older(meta), Over::Applied, &mut unresolved)
+                self.not_held((key, false), prepare, Patience::Older(meta), Over::Applied, &mut unresolved)
             })?;
             if !unresolved.is_empty() {
                 return Err(Block::Unresolved(unresolved));

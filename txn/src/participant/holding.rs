@@ -23,7 +23,7 @@ use super::service::{Halt, Participant};
 use super::state::WHOLE_RANGE;
 use super::wait::Waiting;
 use crate::Attempt;
-use crate::api::{Holding, LockMode, LockWait, Read, Reply, TxnMeta};
+use crate::api::{Holding, LockMode, LockTerms, LockWait, Read, Reply, TxnMeta};
 use crate::lock::{Grant, Travelling};
 use crate::mvcc::EntryBatch;
 use crate::timing::LEADER_TRANSFER;
@@ -38,7 +38,7 @@ use std::time::Duration;
 const LOCKS: &[u8] = b"floor/locks";
 /// Maximum bytes of a lock table that is handed over: some ten thousand locks. A larger table is lost, and its holders
 /// fail.
-const MOST_BYTES: usize = 1 << 20;
+pub(super) const MOST_BYTES: usize = 1 << 20;
 /// How long writes in flight may delay a hand-over.
 const QUIET: Duration = Duration::from_millis(250);
 const LOOK: Duration = Duration::from_millis(20);
@@ -57,6 +57,7 @@ pub(super) struct Locking {
     pub reads: Vec<Read>,
     pub lock: (LockMode, LockWait),
     pub speculative: bool,
+    pub terms: LockTerms,
     pub order: u32,
     pub held: Option<Grant>,
 }
@@ -67,11 +68,17 @@ impl Participant {
         if let Some(grant) = locking.held {
             self.still_has(Some(&Holding { owner: locking.meta.attempt, grant }))?;
         }
+        let read_id = locking.meta.read_id;
         match self.read_locked(view, locking).await? {
-            (Reply::Rows { results, newest, drawn, speculated }, grant) => {
+            (Reply::Rows { results, newest, .. }, grant, after)
+                if after > newest.unwrap_or(read_id) && self.store.version().has(Feature::LockRules) =>
+            {
+                Ok(Reply::LockedAfter { results, newest, grant, after })
+            }
+            (Reply::Rows { results, newest, drawn, speculated }, grant, _) => {
                 Ok(Reply::Locked { results, newest, drawn, speculated, grant })
             }
-            (other, _) => Ok(other),
+            (other, ..) => Ok(other),
         }
     }
 

@@ -15,10 +15,11 @@ use super::admit::{Block, Reading};
 use super::holding::Locking;
 use super::read::NEWEST;
 use super::service::{Halt, Participant};
+use super::state::State;
 use super::wait::Waiting;
 use crate::TxnId;
-use crate::api::{Blob, LockMode, LockWait, Read, ReadResult, Reply, TxnMeta};
-use crate::lock::Grant;
+use crate::api::{Blob, KeepLocks, LockWait, Read, ReadResult, Reply, TxnMeta};
+use crate::lock::{Grant, LockSpec, is_of_table};
 use crate::mvcc::{self, Unresolved, Version};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -41,7 +42,7 @@ const MANY_INTENTS: usize = 64;
 struct Locker<'a> {
     meta: TxnMeta,
     reads: &'a [Read],
-    mode: LockMode,
+    lock: LockSpec,
     wait: LockWait,
     /// The request's sequence number in its transaction.
     order: u32,
@@ -53,6 +54,8 @@ struct Locker<'a> {
     waited: bool,
     /// The grant of the attempt's locks, if it has any.
     grant: Option<Grant>,
+    /// The greatest ID at which a former holder of these locks may have committed, if that is above S.
+    after: TxnId,
 }
 
 /// The result of reading the newest state.
@@ -65,17 +68,19 @@ struct Newest {
 }
 
 impl Participant {
-    /// Locks what the reads find, then reads the newest state. Also returns the grant of the attempt's locks.
+    /// Locks what the reads find, then reads the newest state. Also returns the grant of the attempt's locks, and the ID
+    /// above which it has to commit.
     pub(super) async fn read_locked(
         self: &Arc<Self>,
         view: &ReplicaView,
         locking: Locking,
-    ) -> Result<(Reply, Option<Grant>), Halt> {
-        let Locking { meta, ref reads, lock: (mode, wait), speculative, order, held } = locking;
+    ) -> Result<(Reply, Option<Grant>, TxnId), Halt> {
+        let Locking { meta, ref reads, lock: (mode, wait), speculative, terms, order, held } = locking;
+        let (lock, after) = (LockSpec { mode, terms }, meta.read_id);
         let page = if wait == LockWait::SkipLocked { self.first_page(meta, reads)? } else { None };
         let reads = page.as_ref().map_or(reads.as_slice(), |(page, _)| std::slice::from_ref(page));
         let (locked, skipped) = (BTreeSet::new(), BTreeSet::new());
-        let mut locker = Locker { meta, reads, mode, wait, order, locked, skipped, waited: false, grant: held };
+        let mut locker = Locker { meta, reads, lock, after, wait, order, locked, skipped, waited: false, grant: held };
         for read in reads {
             if let Read::Get { key } = read {
                 self.lock_key(view, &mut locker, key).await?;
@@ -85,7 +90,7 @@ impl Participant {
             && let [Read::Get { key }] = reads
             && let Some(reply) = self.speculate(&locker, key)?
         {
-            return Ok((reply, locker.grant));
+            return Ok((reply, locker.grant, locker.after));
         }
         for _ in 0..MAX_ROUNDS {
             let Newest { results, at, shown } = self.read_newest(view, &mut locker).await?;
@@ -95,12 +100,19 @@ impl Participant {
                 let since = if wait == LockWait::SkipLocked { shown } else { at };
                 let newest = (since > meta.read_id).then_some(since);
                 let drawn = if locker.waited { self.drawn_ahead(at) } else { None };
+                if terms.keep == KeepLocks::Absent {
+                    let taken = reads.iter().zip(&results).filter_map(|pair| match pair {
+                        (Read::Get { key }, ReadResult::Value(Some(_))) => Some(key.as_slice()),
+                        _ => None,
+                    });
+                    locker.release(&mut self.state.lock(), &Vec::from_iter(taken));
+                }
                 let mut results = locker.without_skipped(results);
                 if let (Some((_, rest)), [ReadResult::Pairs { resume, .. }]) = (&page, results.as_mut_slice()) {
                     let Span { start, end } = resume.take().unwrap_or_else(|| rest.clone());
                     *resume = Some(Span { start: start.min(rest.start.clone()), end: end.max(rest.end.clone()) });
                 }
-                return Ok((Reply::Rows { results, newest, drawn, speculated: None }, locker.grant));
+                return Ok((Reply::Rows { results, newest, drawn, speculated: None }, locker.grant, locker.after));
             }
             for key in found {
                 if self.lock_key(view, &mut locker, &key).await? {
@@ -142,20 +154,24 @@ impl Participant {
     /// Locks one key; `false` if it was skipped.
     async fn lock_key(&self, view: &ReplicaView, locker: &mut Locker<'_>, key: &[u8]) -> Result<bool, Halt> {
         let owner = locker.meta.owner();
+        let is_instant = locker.lock.terms.keep == KeepLocks::Nothing;
         let waiting = {
             let mut state = self.state.lock();
             if state.frozen {
                 // The locks are being handed over to another leader.
                 return Err(Box::new(Reply::NotReady));
             }
-            if locker.wait != LockWait::Wait && state.locks.would_wait(key, owner, locker.mode) {
+            if locker.wait != LockWait::Wait && state.locks.would_wait(key, owner, locker.lock) {
                 return locker.give_up(key);
             }
+            if is_instant && !state.locks.would_wait(key, owner, locker.lock) {
+                return Ok(true);
+            }
             let ticket = state.ticket();
-            let is_granted = state.locks.request(key, owner, locker.mode, locker.order, ticket);
+            let is_granted = state.locks.request(key, owner, locker.lock, locker.order, ticket);
             self.watch(&mut state);
             if is_granted {
-                return locker.got(state.locks.grant_of(owner.attempt));
+                return locker.got(&state, key);
             }
             Waiting::new(self, (ticket, state.expect(ticket)))
         };
@@ -163,8 +179,11 @@ impl Participant {
         self.seams.waiting.notify_one();
         waiting.woken().await?;
         self.current(view.descriptor.generation)?;
-        let grant = self.state.lock().locks.grant_of(owner.attempt);
-        locker.got(grant)
+        let mut state = self.state.lock();
+        if is_instant {
+            locker.release(&mut state, &[key]);
+        }
+        locker.got(&state, key)
     }
 
     /// Reads the newest state once no write to it is in flight, and promises it at the ID where it is valid.
@@ -247,8 +266,21 @@ impl Participant {
 }
 
 impl Locker<'_> {
-    /// Notes that a key was locked under `grant`, and fails if the attempt's grant has changed.
-    fn got(&mut self, grant: Option<Grant>) -> Result<bool, Halt> {
+    /// Gives up the locks that this request has taken on some keys.
+    fn release(&self, state: &mut State, keys: &[&[u8]]) {
+        // Locks that are being handed over must stay as they were packed.
+        if !keys.is_empty() && !state.frozen {
+            let wakes = state.locks.release_taken(self.meta.attempt, self.order, keys);
+            state.deliver(wakes);
+        }
+    }
+
+    /// Notes that a key was locked, and fails if the attempt's grant has changed.
+    fn got(&mut self, state: &State, key: &[u8]) -> Result<bool, Halt> {
+        if is_of_table(key) && !planted("former-holder-forgotten") {
+            self.after = state.former.latest(key, self.lock, self.after.max(state.floor));
+        }
+        let grant = state.locks.grant_of(self.meta.attempt);
         if (grant.is_none() || self.grant.is_some() && self.grant != grant) && !planted("grant-unchecked") {
             return Err(Box::new(Reply::Aborted));
         }

@@ -39,11 +39,12 @@ pub(super) struct Swept {
 
 impl State {
     fn cached_bytes(&self) -> u64 {
-        (self.cache.bytes() + self.recent.bytes() + self.vacant.bytes()) as u64
+        (self.cache.bytes() + self.former.bytes() + self.recent.bytes() + self.vacant.bytes()) as u64
     }
 
     fn age(&mut self) {
         self.cache.age();
+        self.former.age();
         self.recent.age();
     }
 }

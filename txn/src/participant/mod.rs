@@ -19,7 +19,7 @@
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
 //!             follower.rs (promises of the whole range, under which other replicas read)
 //!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
-//!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)
+//!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)   prepared_locks.rs
 //!   to Raft   propose.rs   batcher.rs
 //!   upkeep    housekeeping.rs (starts recovery)   collect.rs, horizon.rs (garbage)   memory.rs (one budget)
 //! ```
@@ -80,6 +80,7 @@ mod locked_read;
 mod memory;
 mod pins;
 mod prepare;
+mod prepared_locks;
 mod propose;
 mod read;
 mod reduce;

@@ -102,15 +102,15 @@ impl Participant {
         let commit_id = prepare.commit_id;
         let latch = latch_key(record);
         let admitted = self.admit(view, record.attempt, |state| match state.admit_fast(prepare, &latch) {
-            Err(Block::Held(_, above)) => Ok(Err(above)),
+            Err(Block::Held(_, above)) => Ok(Err(Reply::NeedHigherId { above })),
+            Err(Block::Locked(key)) => Ok(Err(Reply::WriteConflict { key, newest: TxnId(0) })),
             other => other.map(Ok),
         });
         let changes = match admitted.await? {
             Ok(changes) => changes,
-            Err(above) => {
+            Err(reason) => {
                 // The holder may leave, and a late copy of this prepare could then be accepted.
-                let reason = Box::new(Reply::NeedHigherId { above });
-                return self.refuse(view, record, reason).await.or_else(|halt| Ok(*halt));
+                return self.refuse(view, record, Box::new(reason)).await.or_else(|halt| Ok(*halt));
             }
         };
         let keys: Vec<Vec<u8>> = prepare.writes.iter().map(|write| write.key.clone()).collect();
@@ -183,9 +183,10 @@ impl Participant {
             return Ok(vote(&header));
         }
         let header = next_header(before.as_ref(), &prepare, min_commit_id, becomes);
-        let batch = self.intents(record, &prepare, before.as_ref(), &header)?;
+        let mut batch = self.intents(record, &prepare, before.as_ref(), &header)?;
+        let locked = self.store_prepared_locks(&mut batch, record, &prepare);
         let (detached, siblings) = (prepare.detached.is_some(), prepare.siblings);
-        let holder = Holder { detached, siblings, ..Holder::new(record.clone(), &header, keys.into()) };
+        let holder = Holder { detached, siblings, locked, ..Holder::new(record.clone(), &header, keys.into()) };
         let generation = view.descriptor.generation;
         let (latched, siblings) = (Some(latched), prepare.siblings);
         let entry = Entry { latched, siblings, ..Entry::new(generation, batch) };

@@ -5,6 +5,7 @@ use super::service::{Halt, Participant};
 use super::state::State;
 use super::wait::Waiting;
 use crate::api::{Blob, Read, ReadResult, Reply, TxnMeta};
+use crate::columns::survives;
 use crate::lock::{self, Change, Vacancy};
 use crate::mvcc::{self, Limits, Looked, Scanned, Tombstones, Unresolved, Versions};
 use crate::{Attempt, ReadSpan, TxnId};
@@ -298,9 +299,8 @@ impl Participant {
                 (Change::Yes(key), None) => Ok(Looked::Changed(key)),
                 (Change::Unknown, None) => versions().changed_in(span, interval, &|_, _| false, &mut room),
                 (_, Some(columns)) => {
-                    let same = |one: &[u8], other: &[u8]| {
-                        self.compare().same(one, other, columns) || planted("columns-unseen")
-                    };
+                    let same =
+                        |before: Option<&[u8]>, after: Option<&[u8]>| survives(self.compare(), columns, before, after);
                     versions().changed_in(span, interval, &same, &mut room)
                 }
             };

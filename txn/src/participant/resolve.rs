@@ -79,6 +79,7 @@ impl Participant {
             }
             None => {}
         }
+        self.drop_prepared_locks(&mut batch, record);
         let wrote = (decided == RegisterState::Committed).then_some(header.core.commit_id);
         let commits = wrote.filter(|_| whole).map(|commit_id| (record.clone(), commit_id));
         let patient = commits.is_some() && !is_wide;

@@ -7,7 +7,7 @@ use super::holding::Locking;
 use super::read::Refresh;
 use super::state::State;
 use crate::Compare;
-use crate::api::{RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};
+use crate::api::{LockTerms, RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};
 use crate::columns::{ReadSpan, Whole};
 use crate::commit::Message;
 use crate::lock::LockTable;
@@ -249,12 +249,18 @@ impl Participant {
             Request::Read { meta, reads, lock: None, .. } => self.read(&view, meta, &reads).await,
             Request::Read { meta, reads, lock: Some(lock), speculative } => {
                 self.gateways.heard(meta.attempt);
-                let locking = Locking { meta, reads, lock, speculative, order: 0, held: None };
-                self.read_locked(&view, locking).await.map(|(reply, _)| reply)
+                let locking =
+                    Locking { meta, reads, lock, speculative, terms: LockTerms::ORDINARY, order: 0, held: None };
+                self.read_locked(&view, locking).await.map(|(reply, ..)| reply)
             }
             Request::Lock { meta, reads, lock, speculative, order, held } => {
                 self.gateways.heard(meta.attempt);
-                self.lock(&view, Locking { meta, reads, lock, speculative, order, held }).await
+                self.lock(&view, Locking { meta, reads, lock, speculative, terms: LockTerms::ORDINARY, order, held })
+                    .await
+            }
+            Request::LockWith { meta, reads, lock, terms, order, held } => {
+                self.gateways.heard(meta.attempt);
+                self.lock(&view, Locking { meta, reads, lock, speculative: false, terms, order, held }).await
             }
             Request::Reduce { meta, span, program } => boxed(|| self.reduce(&view, meta, span, &program)).await,
             Request::Refresh { meta, spans, from, to, prepared } => {
@@ -332,7 +338,10 @@ fn malformed() -> Halt {
 /// The transaction that a request reads, locks or writes for.
 fn transaction_of(request: &Request) -> Option<&TxnMeta> {
     match request {
-        Request::Read { meta, .. } | Request::Lock { meta, .. } | Request::Reduce { meta, .. } => Some(meta),
+        Request::Read { meta, .. }
+        | Request::Lock { meta, .. }
+        | Request::LockWith { meta, .. }
+        | Request::Reduce { meta, .. } => Some(meta),
         other => other.prepare().map(|prepare| &prepare.meta),
     }
 }
@@ -357,10 +366,12 @@ fn is_well_formed(request: &Request) -> bool {
     let span_ok = |span: &Span| span.start <= span.end && fits(&span.start) && fits(&span.end);
     let spans_ok = |reads: &[ReadSpan]| reads.iter().all(|read| span_ok(&read.span));
     match request {
-        Request::Read { reads, .. } | Request::Lock { reads, .. } => reads.iter().all(|read| match read {
-            Read::Get { key } => fits(key),
-            Read::Scan { span, .. } => span_ok(span),
-        }),
+        Request::Read { reads, .. } | Request::Lock { reads, .. } | Request::LockWith { reads, .. } => {
+            reads.iter().all(|read| match read {
+                Read::Get { key } => fits(key),
+                Read::Scan { span, .. } => span_ok(span),
+            })
+        }
         Request::Reduce { span, .. } => span_ok(span),
         Request::Changes(ReadChanges { spans, .. }) | Request::Frontier { spans, .. } => spans.iter().all(span_ok),
         Request::Discard { span, .. } => span_ok(span),
@@ -407,10 +418,12 @@ fn is_well_formed(request: &Request) -> bool {
 fn covers(view: &ReplicaView, request: &Request) -> bool {
     let range = &view.descriptor.span;
     match request {
-        Request::Read { reads, .. } | Request::Lock { reads, .. } => reads.iter().all(|read| match read {
-            Read::Get { key } => range.contains(key),
-            Read::Scan { span, .. } => range.covers(span),
-        }),
+        Request::Read { reads, .. } | Request::Lock { reads, .. } | Request::LockWith { reads, .. } => {
+            reads.iter().all(|read| match read {
+                Read::Get { key } => range.contains(key),
+                Read::Scan { span, .. } => range.covers(span),
+            })
+        }
         Request::Reduce { span, .. } => range.covers(span),
         Request::Changes(ReadChanges { spans, .. }) | Request::Frontier { spans, .. } => {
             spans.iter().all(|span| range.covers(span))

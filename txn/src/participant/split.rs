@@ -167,9 +167,10 @@ impl State {
     }
 }
 
-/// Whether the holder has keys on the opposite side of `key` from its record.
+/// Whether the holder has keys or stored locks on the opposite side of `key` from its record.
 fn is_astride(holder: &Holder, key: &[u8]) -> bool {
     let right = |own: &[u8]| own >= key;
     let record = right(&holder.record.part_key);
-    [holder.keys.first(), holder.keys.last()].into_iter().flatten().any(|own| right(own) != record)
+    let has_locks_astride = holder.locked.as_ref().is_some_and(|span| !right(&span.start) && span.contains(key));
+    has_locks_astride || [holder.keys.first(), holder.keys.last()].into_iter().flatten().any(|own| right(own) != record)
 }

@@ -71,15 +71,29 @@ impl Participant {
         }
         self.state.lock().saw(floor);
         let locks = self.packed_locks().map_err(|error| self.failed(error))?;
-        if let Applied::Guard(_) = self.propose_floor(view.descriptor.generation, floor, locks.is_some()).await? {
+        let mut batch = EntryBatch::default();
+        batch.put(Keyspace::Local, keys::local_key(self.range, FLOOR), floor.0.to_be_bytes().to_vec());
+        if locks.is_some() {
+            self.take_packed(&mut batch);
+        }
+        let prepared =
+            self.load_prepared_locks(&view.descriptor.span, &mut batch).map_err(|error| self.failed(error))?;
+        if let Applied::Guard(_) = self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await? {
             return Ok(false);
         }
         self.lease.keep_floor();
         let mut holders = self.stored_holders(&view.descriptor.span).map_err(|error| self.failed(error))?;
         holders.extend(self.stored_arbiters(&view.descriptor.span).map_err(|error| self.failed(error))?);
+        let mut locks = locks.unwrap_or_default();
+        for prepared in prepared {
+            let locked = Some(prepared.span());
+            let holder = self.stored_holder(prepared.record, Keys::default()).map_err(|error| self.failed(error))?;
+            holders.push(Holder { locked, ..holder });
+            locks.extend(prepared.locks);
+        }
         let floors = self.stored_floors().map_err(|error| self.failed(error))?;
         self.collected.store(floors.history.0, Ordering::Release);
-        self.install(floor, floors, holders, locks.unwrap_or_default());
+        self.install(floor, floors, holders, locks);
         if self.is_marked(UNFLUSHED)? {
             self.runtime.spawn(self.clone().await_flush(view.descriptor.generation));
         }
@@ -94,17 +108,6 @@ impl Participant {
 
     pub(super) fn stored_floor(&self, suffix: &[u8]) -> Result<TxnId, Error> {
         stored_floor(self.engine.as_ref(), self.range, suffix)
-    }
-
-    /// Proposes the floor. With `takes`, the entry also removes the locks that were stored for this leader.
-    async fn propose_floor(self: &Arc<Self>, generation: u64, floor: TxnId, takes: bool) -> Result<Applied, Halt> {
-        let mut batch = EntryBatch::default();
-        batch.put(Keyspace::Local, keys::local_key(self.range, FLOOR), floor.0.to_be_bytes().to_vec());
-        if takes {
-            self.take_packed(&mut batch);
-        }
-        let entry = Entry::new(generation, batch);
-        self.propose(entry, |_| {}).await
     }
 
     /// All holders of intents in the engine.

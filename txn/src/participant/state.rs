@@ -2,7 +2,9 @@
 
 use super::ahead::Ahead;
 use crate::api::{RecordKey, RegisterState};
-use crate::lock::{Holder, Intents, Latches, LockTable, Proposed, ReadCache, Recent, Ticket, Vacant, Wake};
+use crate::lock::{
+    FormerHolders, Holder, Intents, Latches, LockTable, Proposed, ReadCache, Recent, Ticket, Vacant, Wake,
+};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::Instant;
@@ -82,6 +84,9 @@ pub(super) struct State {
     pub latches: Latches,
     pub intents: Intents,
     pub locks: LockTable,
+    pub former: FormerHolders,
+    /// The detached attempts whose locks last until they are decided.
+    pub pinned: BTreeSet<Attempt>,
     /// Commit IDs for requests that wait for locks.
     pub ahead: Ahead,
     /// When each holder of intents was last heard of.
@@ -119,6 +124,8 @@ impl State {
             latches: Latches::default(),
             intents: Intents::default(),
             locks: LockTable::default(),
+            former: FormerHolders::default(),
+            pinned: BTreeSet::new(),
             ahead: Ahead::default(),
             news: BTreeMap::new(),
             terminating: BTreeSet::new(),
@@ -239,8 +246,18 @@ impl State {
         }
     }
 
-    /// Drops the volatile locks of an attempt.
+    /// Drops the volatile locks of a detached attempt that is decided.
+    fn unpin(&mut self, attempt: Attempt) {
+        if self.pinned.remove(&attempt) {
+            self.unlock(attempt);
+        }
+    }
+
+    /// Drops the volatile locks of an attempt, unless it is detached.
     pub fn unlock(&mut self, attempt: Attempt) {
+        if self.pinned.contains(&attempt) {
+            return;
+        }
         let wakes = self.locks.release(attempt);
         self.deliver(wakes);
     }
@@ -279,6 +296,9 @@ impl State {
     /// Notes that a holder's intents are in the engine.
     pub fn hold(&mut self, holder: Holder, now: Instant) {
         self.news.insert(holder.record.clone(), now);
+        if holder.locked.is_some() {
+            self.pinned.insert(holder.record.attempt);
+        }
         self.intents.hold(holder);
     }
 
@@ -288,6 +308,7 @@ impl State {
         self.wake_for(record);
         self.news.remove(record);
         self.intents.remove(record);
+        self.unpin(record.attempt);
         self.look_again();
     }
 
@@ -300,6 +321,7 @@ impl State {
         }
         self.saw(commit_id);
         self.wake_for(record);
+        self.pinned.remove(&record.attempt);
         self.unlock(record.attempt);
     }
 
@@ -307,6 +329,7 @@ impl State {
     /// themselves.
     pub fn decided(&mut self, record: &RecordKey, state: RegisterState, wrote: Option<TxnId>) {
         self.intents.decide(record, state, wrote);
+        self.unpin(record.attempt);
         if let Some(id) = wrote {
             if !planted("committed-unnoted") {
                 let keys = self.intents.get(record).and_then(|holder| holder.keys.first().zip(holder.keys.last()));

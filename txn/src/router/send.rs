@@ -501,7 +501,7 @@ fn was_with_a_leader(reply: &Result<Reply, NetError>) -> bool {
 
 fn call_deadline(request: &Request) -> Duration {
     match request {
-        Request::Read { lock: Some(_), .. } | Request::Lock { .. } => LOCKING_CALL,
+        Request::Read { lock: Some(_), .. } | Request::Lock { .. } | Request::LockWith { .. } => LOCKING_CALL,
         _ => RANGE_CALL,
     }
 }

@@ -69,7 +69,11 @@ pub(super) struct Kept {
 
 impl Server {
     pub(super) async fn visit(&self, Visit { mut request, start, promise }: Visit) -> Option<Visited> {
-        let (Request::Read { meta, .. } | Request::Lock { meta, .. }) = &mut request.request else { return None };
+        let (Request::Read { meta, .. } | Request::Lock { meta, .. } | Request::LockWith { meta, .. }) =
+            &mut request.request
+        else {
+            return None;
+        };
         let mut visited = Visited::default();
         if let Some(Start { witness, catalog_id }) = start {
             visited.reading = self.oracle.read_for(NodeId(meta.attempt.gateway), witness).await;

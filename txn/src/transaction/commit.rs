@@ -102,7 +102,9 @@ impl Transaction {
             return Err(Error::ReadOnly);
         }
         self.fix_start_to_end().await?;
-        let mut past = Past { above: self.read_id, ..Past::default() };
+        // The grant of a named lock tells nothing of its former holders, so the ID has to be drawn after it.
+        self.drawn.take_if(|_| !self.named.holdings().is_empty());
+        let mut past = Past { above: self.read_id.max(self.former_holder), ..Past::default() };
         let mut refused: Option<Refused> = None;
         for _ in 0..MOST_ATTEMPTS {
             self.observe_attempt()?;
@@ -170,7 +172,7 @@ impl Transaction {
 
     /// Fails if the transaction relies on its locks: votes have replaced some of them, and no attempt will supersede
     /// those votes.
-    pub(super) fn give_up_votes(&self) -> Result<()> {
+    fn give_up_votes(&self) -> Result<()> {
         if self.needs_locks() { Err(Error::Retry(RetryReason::LocksLost)) } else { Ok(()) }
     }
 

@@ -14,6 +14,7 @@ use super::path::PROPOSAL_BYTES;
 use super::read::check_key;
 use crate::api::{Base, Holding, Prepare, TxnMeta, Write};
 use crate::error::{Error, Result};
+use crate::lock::is_of_table;
 use crate::router::Route;
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::Span;
@@ -135,6 +136,24 @@ impl Transaction {
             }
         }
         Ok((parts, outside))
+    }
+
+    /// The spans of the row locks that a detached transaction keeps.
+    pub(super) fn spans_to_keep(&self) -> Vec<ReadSpan> {
+        let spans =
+            self.holdings().map(|(span, _)| span).filter(|span| is_of_table(&span.start) && self.has_lock_rules());
+        spans.cloned().map(ReadSpan::from).collect()
+    }
+
+    /// Adds a part without writes for each further range in which a detached transaction keeps locks.
+    pub(super) async fn add_locked_parts(&self, parts: &mut Vec<Part>) -> Result<()> {
+        for (route, locked) in self.client.router().cut(self.spans_to_keep()).await? {
+            let at = parts.partition_point(|part| part.part_key < route.descriptor.span.start);
+            if !parts.get(at).is_some_and(|part| route.descriptor.span.contains(&part.part_key)) {
+                parts.insert(at, Part::new(route, locked.span.start, None));
+            }
+        }
+        check_width(parts)
     }
 
     async fn cut_writes(&self) -> Result<Vec<Part>> {

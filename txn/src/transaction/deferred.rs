@@ -202,6 +202,6 @@ impl Transaction {
         let Some(reading) = visited.reading else { return self.ask_for_start().await.map(|()| None) };
         oracle.learn(Dated { reading, asked });
         self.start_at(reading)?;
-        visited.reply.map(|reply| self.rows_of(route.descriptor.id, reply)).transpose()
+        visited.reply.map(|reply| self.rows_of(route, reply)).transpose()
     }
 }

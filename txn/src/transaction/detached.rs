@@ -8,7 +8,7 @@
 //! Only participants are acceptors: the record holds the decision, so an arbiter would decide nothing.
 //!
 //! Each change of the record is a transaction of its own, so that a commit, a roll-back and recovery exclude each other
-//! ([`crate::detached`]). Volatile locks are released as at a commit; intents protect the rows that were written.
+//! ([`crate::detached`]). Intents protect the rows that were written, and the participants store the other row locks.
 //!
 //! The gateway that prepares, commits or rolls back may die at any step. The participants then ask for the verdict of the
 //! record, and a record that no participant asks about (none was prepared, or all have ended) is cleared away by
@@ -113,7 +113,7 @@ impl Transaction {
             let acceptors = choose_acceptors(&participants, None);
             Detached { attempt, stage, participants, acceptors, about: about.clone() }
         };
-        if self.overlay.is_empty() {
+        if self.overlay.is_empty() && self.spans_to_keep().is_empty() {
             self.check_catalog().await?;
             let commit_id = self.client.oracle().fresh_commit_id().await?.commit_id;
             let detached = record(self.attempt, Stage::Prepared(commit_id), Vec::new());
@@ -125,7 +125,8 @@ impl Transaction {
         }
         for _ in 0..MOST_ATTEMPTS {
             self.observe_attempt()?;
-            let (parts, outside) = self.cut().await?;
+            let (mut parts, outside) = self.cut().await?;
+            self.add_locked_parts(&mut parts).await?;
             let detached = record(self.attempt, Stage::Preparing, parts.iter().map(Part::part_key).collect());
             match self.client.insert_detached(name, &detached).await {
                 Ok(true) => {}
@@ -138,8 +139,10 @@ impl Transaction {
                 Ok(commit_id) => return Ok(Detach::Prepared(commit_id)),
                 Err(Abort::Conflict(reason)) => return Err(Error::Retry(reason)),
                 Err(Abort::TooOld { floor }) => return Err(Error::TooOld { read_id: self.read_id, floor }),
+                // Another attempt would be prepared without the locks.
+                Err(_) if self.keeps_out => return Err(Error::Retry(RetryReason::LocksLost)),
                 // The next commit ID is drawn after the next votes, so it is above any promise that refused these.
-                Err(Abort::Moved | Abort::Pushed { .. } | Abort::TooMuch | Abort::Slow) => self.give_up_votes()?,
+                Err(Abort::Moved | Abort::Pushed { .. } | Abort::TooMuch | Abort::Slow) => {}
             }
             self.release().await;
             self.become_attempt(self.client.next_attempt(self.attempt.birth));

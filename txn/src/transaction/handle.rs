@@ -14,8 +14,9 @@ use super::postponed::Postponed;
 use super::progress::Progress;
 use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
 use super::release::unlock;
+use super::request::Rows;
 use super::speculation::Speculated;
-use crate::api::{Base, Holding, Request, TxnMeta};
+use crate::api::{Base, Holding, LockTerms, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
 use crate::jobs::Job;
 use crate::lock::Grant;
@@ -113,10 +114,16 @@ pub struct Transaction {
     progress: OnceLock<Arc<Progress>>,
     /// The number of lock requests so far.
     pub(super) lock_requests: u32,
+    /// How often the running scan has moved S and begun its page again.
+    pub(super) rescans: u8,
     /// The number of lock requests made before S was chosen (READ COMMITTED only).
     pub(super) locks_at_read_id: u32,
     /// Whether rows were locked to keep others out, not only to be written.
     pub(super) keeps_out: bool,
+    /// The greatest ID at which a former holder of its row locks may have committed, as far as no version tells it.
+    pub(super) former_holder: TxnId,
+    /// The terms of the running request for locks.
+    pub(super) terms: LockTerms,
     /// The attempt under which the locks were taken, or intents are written in chunks; the node's heartbeats list it.
     /// It keeps the locks when a pushed commit needs another attempt, so that no other writer gets in between.
     pub(super) locker: Option<Attempt>,
@@ -173,8 +180,11 @@ impl Transaction {
             private: Vec::new(),
             progress: OnceLock::new(),
             lock_requests: 0,
+            rescans: 0,
             locks_at_read_id: 0,
             keeps_out: false,
+            former_holder: TxnId(0),
+            terms: LockTerms::ORDINARY,
             locker: None,
             named: Named::default(),
             finished: false,
@@ -413,14 +423,18 @@ impl Transaction {
     ///
     /// # Errors
     /// [`RetryReason::LocksLost`] if the range returned a different grant before.
-    pub(super) fn granted(&mut self, range: RangeId, grant: Option<Grant>) -> Result<()> {
-        if let Some(locked) = self.locked.get_mut(&range)
-            && let Some(grant) = grant
-            && *locked.grant.get_or_insert(grant) != grant
+    pub(super) fn granted(&mut self, rows: &Rows) -> Result<()> {
+        self.former_holder = self.former_holder.max(rows.after);
+        let Some((route, grant)) = &rows.grant else { return Ok(()) };
+        let Some(locked) = self.locked.get_mut(&route.descriptor.id) else { return Ok(()) };
+        // An outdated route may have added keys that were split off before this grant. Their range does not know it.
+        if locked.grant.is_none()
+            && !route.descriptor.span.covers(&locked.span)
+            && let Some(span) = locked.span.intersect(&route.descriptor.span)
         {
-            return Err(Error::Retry(RetryReason::LocksLost));
+            locked.span = span;
         }
-        Ok(())
+        if locked.grant.get_or_insert(*grant) == grant { Ok(()) } else { Err(Error::Retry(RetryReason::LocksLost)) }
     }
 
     /// Undoes the writes since `mark`, and drops the reads that had to stay valid for them. Locks and the read set
@@ -491,7 +505,8 @@ impl Transaction {
             }
             Isolation::Snapshot | Isolation::Serializable => {}
         }
-        if alone && (!self.has_read || planted("lock-unrefreshed")) {
+        // The range has promised nothing at the ID of a former holder.
+        if alone && newest > self.former_holder && (!self.has_read || planted("lock-unrefreshed")) {
             self.read_id = newest;
             self.catalog_assumed = true;
             return Ok(true);

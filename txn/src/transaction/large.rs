@@ -150,7 +150,8 @@ impl Transaction {
         let locks =
             self.holdings().map(|(span, holding)| (span.clone(), holding)).chain(self.named.holdings()).collect();
         let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.relied() });
-        let plan = Plan::new(self.meta(), (prepares, arbiter), outside, catalog, shape).holding(locks);
+        let plan =
+            Plan::new(self.meta(), (prepares, arbiter), outside, catalog, shape).holding(locks, self.former_holder);
         Ok(Ok(match detached {
             Some(name) => plan.detached(name),
             None => plan,

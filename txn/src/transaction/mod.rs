@@ -27,6 +27,8 @@
 //!
 //! A row that many lock one after the other may be read before it is applied (`speculation`).
 //!
+//! Constraints wait for the writers that they depend on, or yield to them at the commit (`constraint_locks`).
+//!
 //! A session may lock names beside rows (`named`); its transactions may begin at a given S, or move to a fresh one (`snapshot`).
 //!
 //! `detach` stops after the votes and leaves the rest to any session that knows the name (`detached`).
@@ -44,6 +46,7 @@ mod batch;
 mod catalog;
 mod client;
 mod commit;
+mod constraint_locks;
 mod cut;
 mod deferred;
 mod detached;
@@ -77,6 +80,7 @@ mod window;
 pub use batch::WriteBatch;
 pub use catalog::{Reliance, Relied};
 pub use client::{Client, Setup, WRITE_MEMORY};
+pub use constraint_locks::NewestValues;
 pub use cut::MOST_WRITE_BYTES;
 pub use detached::{Detach, Finish};
 pub use handle::Transaction;

@@ -225,11 +225,11 @@ impl Transaction {
             if !self.is_stale() {
                 self.note_use(route, false);
             }
-            return Ok(Some(Rows::unlocked(range, results)));
+            return Ok(Some(Rows::unlocked(results)));
         }
         let Some(leader) = router.distant_leader(route) else { return Ok(None) };
         let visited = self.visit(leader, route, self.request_of(route, reads, None, false), None, waited).await?;
-        visited.reply.map(|reply| self.rows_of(range, reply)).transpose()
+        visited.reply.map(|reply| self.rows_of(route, reply)).transpose()
     }
 
     /// Sends a read or a lock to `leader`, and asks for a promise if that is of use. Adds the time to `waited` if nothing comes back.

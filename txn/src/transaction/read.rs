@@ -5,7 +5,7 @@ use super::options::{Isolation, Page, Scan};
 use super::reads::MOST_SPANS;
 use super::request::{Lock, Rows};
 use crate::Columns;
-use crate::api::{Blob, LockWait, Read, ReadResult};
+use crate::api::{Blob, KeepLocks, LockWait, Read, ReadResult};
 use crate::error::{Error, Result};
 use crate::router::{Route, waves};
 use bytes::Bytes;
@@ -35,6 +35,9 @@ impl Transaction {
         self.make_room().await?;
         self.bound_reads();
         if let Some(value) = self.overlay.get_before(key, self.sees)? {
+            if self.needs_upgrade(lock) {
+                self.upgrade_written(&[key.to_vec()], lock).await?;
+            }
             return Ok(value);
         }
         let lock = if self.postponed.is_some() { self.postpone(&[key.to_vec()], lock).await? } else { lock };
@@ -48,7 +51,7 @@ impl Transaction {
             self.note_key_lock(route.descriptor.id, key, lock);
             let speculative = self.may_speculate(lock);
             let Some(rows) = self.send_only_read(&route, &make, lock, speculative).await? else { continue };
-            self.granted(rows.range, rows.grant)?;
+            self.granted(&rows)?;
             self.drawn = rows.drawn.or(self.drawn);
             if let Some(newest) = rows.newest
                 && !self.overtaken(newest, true).await?
@@ -151,6 +154,9 @@ impl Transaction {
         self.make_room().await?;
         self.bound_reads();
         let lock = if self.postponed.is_some() { self.postpone(keys, lock).await? } else { lock };
+        if self.needs_upgrade(lock) {
+            self.upgrade_written(keys, lock).await?;
+        }
         let mut values: Vec<Option<Bytes>> = vec![None; keys.len()];
         let mut missing = Vec::with_capacity(keys.len());
         for (at, key) in keys.iter().enumerate() {
@@ -169,7 +175,7 @@ impl Transaction {
         self.known.reserve(missing.len());
         while !missing.is_empty() {
             let (found, moved) = self.get_from_ranges(keys, &missing, lock).await?;
-            found.iter().try_for_each(|(_, rows)| self.granted(rows.range, rows.grant))?;
+            found.iter().try_for_each(|(_, rows)| self.granted(rows))?;
             self.drawn = found.iter().find_map(|(_, rows)| rows.drawn).or(self.drawn);
             if let Some(newest) = found.iter().filter_map(|(_, rows)| rows.newest).max()
                 && !self.overtaken(newest, found.len() == 1).await?
@@ -193,7 +199,7 @@ impl Transaction {
     }
 
     /// Asks each range for its share of the keys at the indexes `wanted`; also returns those whose range has moved.
-    async fn get_from_ranges(
+    pub(super) async fn get_from_ranges(
         &mut self,
         keys: &[Vec<u8>],
         wanted: &[usize],
@@ -323,13 +329,14 @@ impl Transaction {
         let make = || vec![Read::Scan { span: part.clone(), limit, reverse: scan.reverse }];
         self.note_lock(route.descriptor.id, || part.clone(), scan.lock);
         let Some(rows) = self.send_only_read(&route, &make, scan.lock, false).await? else { return Ok(None) };
-        self.granted(rows.range, rows.grant)?;
+        self.granted(&rows)?;
         self.drawn = rows.drawn.or(self.drawn);
         if let Some(newest) = rows.newest
             && !self.overtaken(newest, true).await?
         {
-            return Ok(None);
+            return self.count_rescan().map(|()| None);
         }
+        self.rescans = 0;
         match rows.results.into_iter().next() {
             Some(ReadResult::Pairs { pairs, resume }) => {
                 // A leaseholder on this node answers at once, and the caller asks again until it has enough.
@@ -358,7 +365,8 @@ impl Transaction {
 
     fn keep(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock) {
         if shows_all(lock) {
-            self.known.add(key, value, self.read_id, lock.map(|(mode, _)| mode));
+            let is_kept = value.is_none() || self.terms.keep == KeepLocks::All;
+            self.known.add(key, value, self.read_id, lock.filter(|_| is_kept).map(|(mode, _)| mode));
         }
     }
 

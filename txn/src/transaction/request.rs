@@ -1,14 +1,14 @@
 //! One request of a transaction that reads or locks: how it is built, waited for and answered.
 
 use super::handle::Transaction;
+use super::options::Isolation;
 use crate::TxnId;
-use crate::api::{LockMode, LockWait, Read, ReadResult, Reply, Request};
+use crate::api::{LockClass, LockMode, LockTerms, LockWait, Read, ReadResult, Reply, Request};
 use crate::coordinator::unexpected;
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::{Grant, Owner};
 use crate::oracle::CommitIds;
 use crate::router::{Answer, Route};
-use quorate_storage::RangeId;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,18 +18,19 @@ pub(super) type Lock = Option<(LockMode, LockWait)>;
 
 /// A range's answer to reads.
 pub(super) struct Rows {
-    pub range: RangeId,
-    /// The grant of the transaction's locks in that range.
-    pub grant: Option<Grant>,
+    /// The range, if the transaction has locks there, with their grant.
+    pub grant: Option<(Arc<Route>, Grant)>,
     pub results: Vec<ReadResult>,
     pub newest: Option<TxnId>,
     pub drawn: Option<CommitIds>,
     pub speculated: Option<TxnId>,
+    /// See [`Reply::LockedAfter`].
+    pub after: TxnId,
 }
 
 impl Rows {
-    pub fn unlocked(range: RangeId, results: Vec<ReadResult>) -> Rows {
-        Rows { range, grant: None, results, newest: None, drawn: None, speculated: None }
+    pub fn unlocked(results: Vec<ReadResult>) -> Rows {
+        Rows { grant: None, results, newest: None, drawn: None, speculated: None, after: TxnId(0) }
     }
 }
 
@@ -65,7 +66,7 @@ impl Transaction {
         }
         let sending = pin!(self.client.router().send(route, || self.request_of(route, make(), lock, speculative)));
         match self.awaiting(route, lock.is_some(), waited, sending).await?.answer {
-            Answer::Reply(reply) => self.rows_of(route.descriptor.id, reply).map(Some),
+            Answer::Reply(reply) => self.rows_of(route, reply).map(Some),
             Answer::Moved => Ok(None),
             Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
         }
@@ -76,7 +77,13 @@ impl Transaction {
         match lock {
             Some(lock) if self.keeps_track() => {
                 let held = self.locked.get(&route.descriptor.id).and_then(|locked| locked.grant);
-                Request::Lock { meta, reads, lock, speculative, order: self.lock_requests, held }
+                let class = if self.has_firm_locks() { LockClass::Firm } else { self.terms.class };
+                let (terms, order) = (LockTerms { class, ..self.terms }, self.lock_requests);
+                if terms != LockTerms::ORDINARY && self.has_lock_rules() {
+                    Request::LockWith { meta, reads, lock, terms, order, held }
+                } else {
+                    Request::Lock { meta, reads, lock, speculative, order, held }
+                }
             }
             lock => {
                 Request::Read { meta, reads, lock: lock.map(|(mode, wait)| (mode.known_to_all(), wait)), speculative }
@@ -102,13 +109,19 @@ impl Transaction {
         }
     }
 
-    pub(super) fn rows_of(&self, range: RangeId, reply: Reply) -> Result<Rows> {
+    pub(super) fn rows_of(&self, route: &Arc<Route>, reply: Reply) -> Result<Rows> {
+        let routed = |grant: Option<Grant>| grant.map(|grant| (Arc::clone(route), grant));
         match reply {
             Reply::Rows { results, newest, drawn, speculated } => {
-                Ok(Rows { range, grant: None, results, newest, drawn, speculated })
+                Ok(Rows { grant: None, results, newest, drawn, speculated, after: TxnId(0) })
             }
             Reply::Locked { results, newest, drawn, speculated, grant } => {
-                Ok(Rows { range, grant, results, newest, drawn, speculated })
+                Ok(Rows { grant: routed(grant), results, newest, drawn, speculated, after: TxnId(0) })
+            }
+            Reply::LockedAfter { results, newest, grant, after } => {
+                // A serializable transaction must not rest on a state before the former holder's commit.
+                let newest = if self.options.isolation == Isolation::Serializable { Some(after) } else { newest };
+                Ok(Rows { grant: routed(grant), newest, after, ..Rows::unlocked(results) })
             }
             Reply::LocksLost => Err(Error::Retry(RetryReason::LocksLost)),
             Reply::Deadlock { circle } => Err(Error::Retry(RetryReason::Deadlock { circle })),

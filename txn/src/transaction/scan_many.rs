@@ -108,13 +108,14 @@ impl Transaction {
             parts.iter().for_each(|part| self.note_lock(route.descriptor.id, || part.span.clone(), lock));
         }
         let (answered, mut again) = self.send_parts(scans, requests).await?;
-        answered.iter().try_for_each(|(_, rows)| self.granted(rows.range, rows.grant))?;
+        answered.iter().try_for_each(|(_, rows)| self.granted(rows))?;
         self.drawn = answered.iter().find_map(|(_, rows)| rows.drawn).or(self.drawn);
         if let Some(newest) = answered.iter().filter_map(|(_, rows)| rows.newest).max()
             && !self.overtaken(newest, answered.len() == 1).await?
         {
-            return Ok(open.to_vec());
+            return self.count_rescan().map(|()| open.to_vec());
         }
+        self.rescans = 0;
         for (parts, rows) in answered {
             if parts.len() != rows.results.len() {
                 return Err(misfit(None));

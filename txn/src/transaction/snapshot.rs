@@ -6,9 +6,12 @@ use super::options::{Isolation, TxnOptions};
 use super::reads::ReadSet;
 use crate::TxnId;
 use crate::api::{LockMode, LockWait};
-use crate::error::Result;
+use crate::error::{Error, Result, RetryReason};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
+
+/// How often in a row a locking scan may find rows that are newer than its S.
+const MOST_RESCANS: u8 = 16;
 
 impl Client {
     /// Begins a transaction that sees the state as of `read_id`, and may write unless `options` forbid it.
@@ -66,6 +69,12 @@ impl Transaction {
             self.read_id = later.read_id;
         }
         Ok(moves)
+    }
+
+    /// Fails a locking scan that would chase a steady inserter for ever. A retry of its statement can keep that one out.
+    pub(super) fn count_rescan(&mut self) -> Result<()> {
+        self.rescans = self.rescans.saturating_add(1);
+        if self.rescans > MOST_RESCANS { Err(Error::Retry(RetryReason::ReadConflict)) } else { Ok(()) }
     }
 
     /// Whether S must stay, because the reads at it were not recorded.

@@ -11,6 +11,10 @@ use quorate_types::row::RowCompare;
 pub struct ValueCompare;
 
 impl Compare for ValueCompare {
+    fn passes(&self, value: &[u8], filter: &[u32]) -> bool {
+        super::read_filter::passes(value, filter).unwrap_or(true)
+    }
+
     fn same(&self, one: &[u8], other: &[u8], columns: &[u32]) -> bool {
         let serves = match columns {
             [DEFINITION, LOCKED] => serves_locks_of,

@@ -15,6 +15,7 @@ mod compare;
 pub mod detached;
 mod gates;
 pub(crate) mod ids;
+pub(crate) mod read_filter;
 mod relied;
 pub mod store;
 mod table_lock;

@@ -6,7 +6,7 @@ use super::partition::{self, Routed};
 use super::store::Store;
 use super::unique::{depend_on, find_keys, read_keys, waits};
 use super::writer::{TableWriter, postponed};
-use super::{Row, foreign_key};
+use super::{Row, foreign_key, presence};
 use crate::change::Change;
 use crate::eval::Context;
 use crate::keys::UniqueKey;
@@ -72,19 +72,28 @@ async fn do_nothing(
         let (leaf, row) = admitted(changes, (&writer.routed, first), at);
         let store = partition::store(&layout, rules, leaf);
         excluded.propose((leaf, store), clause, at, row);
-        for (_, key) in arbiter_keys(store, clause, row) {
+        for (index, key) in arbiter_keys(store, clause, row) {
             keys.push(key);
-            owners.push(at);
+            owners.push((at, store.layout, index));
         }
     }
     let entries = entries_of(context, &keys).await?;
+    if context.txn.has_firm_locks() && entries.iter().any(Option::is_some) {
+        let (mut rows, mut taken) = (Vec::new(), Vec::new());
+        for ((key, entry), (_, layout, index)) in keys.iter().zip(&entries).zip(&owners) {
+            let Some(entry) = entry else { continue };
+            rows.push(presence::row_with(layout, *index, key, entry)?);
+            taken.push(key);
+        }
+        boxed(|| presence::await_writers(context.txn, &rows, &taken)).await?;
+    }
     if !excluded.arbiters.is_empty() {
         boxed(|| excluded.read(context)).await?;
     }
     // Rows are taken in order; a row that conflicts with an earlier one of the statement is left out too.
     let (mut taken, mut own, mut end) = (BTreeSet::new(), 0..0, first);
     for at in first..changes.len() {
-        own = own.end..own.end + owners[own.end..].iter().take_while(|owner| **owner == at).count();
+        own = own.end..own.end + owners[own.end..].iter().take_while(|owner| owner.0 == at).count();
         if own.clone().any(|key| entries[key].is_some() || taken.contains(&keys[key])) || !excluded.admits(at)? {
             continue;
         }
@@ -257,7 +266,7 @@ async fn read_keys_ahead(
         }
     }
     if waits(context.txn) {
-        context.txn.read_ahead(&free, Some((LockMode::NoKeyUpdate, LockWait::Wait))).await?;
+        context.txn.inserter().read_ahead(&free, Some((LockMode::NoKeyUpdate, LockWait::Wait))).await?;
     }
     rows.sort_unstable();
     rows.dedup();

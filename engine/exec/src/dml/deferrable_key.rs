@@ -6,14 +6,14 @@
 
 use super::events::{Cause, Check, can_all_wait, queue_entry};
 use super::unique::{first_entries, waits};
-use super::{Row, TableLayout, violation};
+use super::{Row, TableLayout, presence, violation};
 use crate::change::Change;
 use crate::eval::{Context, Env};
-use crate::keys::IndexLayout;
+use crate::keys::{IndexLayout, UniqueKey};
 use quorate_planner::catalog::{Index, Table};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_txn::{LockMode, LockWait, Scan, Transaction};
+use quorate_txn::{Extent, LockMode, LockWait, Scan, Transaction};
 use quorate_types::Value;
 use quorate_types::error::Result;
 
@@ -57,20 +57,28 @@ pub(super) async fn verify(
 ) -> Result<()> {
     let entries = IndexLayout::new(table, index);
     let prefixes = checks.iter().map(|check| entries.prefix_key(&check.values)).collect();
-    match are_duplicates(txn, prefixes).await?.into_iter().position(|is_duplicate| is_duplicate) {
-        Some(at) => Err(violation::unique(env, table, index, &checks[at].values)),
-        None => Ok(()),
+    let Some(at) = are_duplicates(txn, prefixes).await?.into_iter().position(|is_duplicate| is_duplicate) else {
+        return Ok(());
+    };
+    if txn.has_firm_locks() {
+        let unique = UniqueKey { key: entries.prefix_key(&checks[at].values), is_prefix: true };
+        let found = first_entries(txn, vec![Scan { limit: Some(2), ..Scan::all(Span::prefix(&unique.key)) }]).await?;
+        let primary = IndexLayout::new(table, &table.primary);
+        let rows = found
+            .iter()
+            .flatten()
+            .map(|entry| entries.row_key_of(&primary.prefix, entry))
+            .collect::<Result<Vec<_>>>()?;
+        presence::await_writers(txn, &rows, &[&unique]).await?;
     }
+    Err(violation::unique(env, table, index, &checks[at].values))
 }
 
 /// Whether several entries begin with each of the keys.
 async fn are_duplicates(txn: &mut Transaction, keys: Vec<Vec<u8>>) -> Result<Vec<bool>> {
     let (waits, looks_only) = (waits(txn), planted("deferred-key-unread"));
-    if waits {
-        // No entry has exactly this key. Locking it makes the later of two writers wait, and then see the other's
-        // entry.
-        txn.get_many_columns(&keys, Some((LockMode::NoKeyUpdate, LockWait::Wait)), &None).await?;
-    }
+    // The later of two writers waits here, and then sees the other's entry.
+    txn.guard_entries(&keys, Extent::WHOLE).await?;
     let lock = waits.then_some((LockMode::KeyShare, LockWait::Wait));
     let mut scans = Vec::with_capacity(keys.len());
     for key in keys {

@@ -1,7 +1,7 @@
 //! EXCLUDE constraints.
 //!
 //! ```text
-//!   lock    if the writer waits for others: its group, and blocks around its interval, from the top down
+//!   lock    the extent of its interval in its group; above READ COMMITTED, a first attempt only implies this lock
 //!   write   the row's entry: its group (the keys under `=`), the term of one more key, the row ─► all keys
 //!   scan    the windows of that group in which a clashing entry can lie, and apply the operators to what is there
 //! ```
@@ -10,12 +10,14 @@
 //! The locks only make the later writer wait and see the earlier one's entry, instead of failing at its commit.
 //!
 //! Invariant: if two rows clash, the entry of each lies in a window of the other.
-//! Invariant: if an entry lies in a window of another, their writers take conflicting locks. That includes a writer that deletes.
+//! Invariant: if an entry makes the reads for another invalid at READ COMMITTED, their writers take conflicting locks.
+//! That includes a writer that deletes.
 
 use super::events::{Cause, Check, can_all_wait, queue_entry};
 use super::store::Store;
 use super::unique::{MANY, waits};
 use super::{Row, TableLayout, violation};
+use crate::catalog::read_filter;
 use crate::change::Change;
 use crate::eval::{Context, Env};
 use crate::function::key_types;
@@ -26,7 +28,7 @@ use quorate_planner::plan::BoundIndex;
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
 use quorate_storage::mutation::planted;
-use quorate_txn::{LockMode, LockWait, Page, Scan, Transaction};
+use quorate_txn::{Columns, Extent, Isolation, LockMode, LockWait, Page, Scan, Transaction};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, interrupt, row};
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,15 +79,15 @@ impl Reading {
         Reading { lock, looks_only: planted("exclusion-unread") }
     }
 
-    /// The first page of each span.
-    async fn pages(self, txn: &mut Transaction, spans: &[Span], limit: u64) -> Result<Vec<Page>> {
+    /// The first page of each span. The commit depends on the `used` columns of each, or on all if none are given.
+    async fn pages(self, txn: &mut Transaction, spans: &[Span], used: &[Columns], limit: u64) -> Result<Vec<Page>> {
         let Reading { lock, looks_only } = self;
         let scan = |span: &Span| Scan { limit: Some(limit), lock, looks_only, ..Scan::all(span.clone()) };
         interrupt::turn(32 * spans.len()).await?;
         let pages = txn.scan_many(&Vec::from_iter(spans.iter().map(scan)), &None).await?;
-        for (span, page) in spans.iter().zip(&pages).filter(|_| !looks_only) {
+        for (at, (span, page)) in spans.iter().zip(&pages).enumerate().filter(|_| !looks_only) {
             let end = page.resume.as_ref().map_or(&span.end, |rest| &rest.start);
-            txn.must_stay_valid(Span::new(span.start.clone(), end.clone()), &None);
+            txn.must_stay_valid(Span::new(span.start.clone(), end.clone()), used.get(at).unwrap_or(&None));
         }
         Ok(pages)
     }
@@ -207,15 +209,49 @@ impl<'l> Exclusion<'l> {
         }
     }
 
-    /// Waits for the writers near these entries, if the transaction is one that waits. No entry has one of the locked
-    /// keys. Many entries lock their whole groups.
+    fn extent(&self, entry: &Entry) -> Option<Extent> {
+        let (at, clash) = self.ordering().filter(|_| self.has_intervals())?;
+        let (low, high) = intervals::extent(self.index.classes[at], &entry.values[at], clash == Clash::Adjacent)?;
+        Some(Extent { low, high })
+    }
+
+    /// The filter for the entries in the windows of one that can clash with it.
+    fn filter(&self, txn: &Transaction, entry: &Entry) -> Columns {
+        let (at, clash) = self.ordering()?;
+        let (field, _, ty) = &self.fields[at];
+        let extent = self.extent(entry)?;
+        txn.filtering(&read_filter::overlapping((*field, ty), self.index.classes[at], clash == Clash::Adjacent, extent))
+    }
+
+    /// Waits for the writers of the entries that may clash with these. Many entries lock their whole groups.
     async fn lock<'e>(&self, txn: &mut Transaction, entries: impl Iterator<Item = &'e Entry>) -> Result<()> {
+        let entries = Vec::from_iter(entries);
+        if !txn.has_lock_rules() {
+            return self.lock_blocks(txn, &entries).await;
+        }
+        // All writers lock in one order, so that single statements do not wait for each other in a circle.
+        let mut locks = BTreeSet::new();
+        for entry in &entries {
+            interrupt::turn(8).await?;
+            let extent =
+                if self.has_intervals() && entries.len() < MANY { self.extent(entry) } else { Some(Extent::WHOLE) };
+            locks.extend(extent.map(|extent| (&entry.group, extent)));
+        }
+        for run in Vec::from_iter(locks).chunk_by(|one, next| one.1 == next.1) {
+            let groups = Vec::from_iter(run.iter().map(|(group, _)| group.to_vec()));
+            txn.guard_entries(&groups, run[0].1).await?;
+        }
+        Ok(())
+    }
+
+    /// Like [`Exclusion::lock`], beside nodes that know no extents: locks blocks around each interval, from the top down.
+    async fn lock_blocks(&self, txn: &mut Transaction, entries: &[&Entry]) -> Result<()> {
         if !waits(txn) {
             return Ok(());
         }
-        let (entries, mut locks) = (Vec::from_iter(entries), BTreeMap::new());
+        let mut locks = BTreeMap::new();
         let mut want = |key: Vec<u8>, is_own: bool| *locks.entry(key).or_insert(is_own) |= is_own;
-        for entry in &entries {
+        for entry in entries {
             interrupt::turn(32).await?;
             match self.interval(entry) {
                 None if self.has_intervals() => {}
@@ -226,7 +262,6 @@ impl<'l> Exclusion<'l> {
                 _ => want(entry.group.clone(), true),
             }
         }
-        // All writers lock in the order of the keys, so that single statements cannot wait for each other in a circle.
         let locks = Vec::from_iter(locks);
         for run in locks.chunk_by(|one, next| one.1 == next.1) {
             let mode = if run[0].1 { LockMode::NoKeyUpdate } else { LockMode::Share };
@@ -244,7 +279,7 @@ impl<'l> Exclusion<'l> {
         while !open.is_empty() {
             let (lengths, spans): (Vec<usize>, Vec<Span>) =
                 open.drain(open.len().saturating_sub(SPANS_AT_ONCE)..).unzip();
-            for (length, page) in lengths.into_iter().zip(reading.pages(txn, &spans, 1).await?) {
+            for (length, page) in lengths.into_iter().zip(reading.pages(txn, &spans, &[], 1).await?) {
                 let level = page.pairs.first().and_then(|(key, _)| key.get(..length + LEVEL_BYTES));
                 let rest = page.resume.map(|rest| Span { start: level.map_or(rest.start, prefix_end), end: rest.end });
                 open.extend(rest.filter(|rest| rest.start < rest.end).map(|rest| (length, rest)));
@@ -271,6 +306,8 @@ impl<'l> Exclusion<'l> {
             Rivals::Others => key != entries[at].key,
             Rivals::Earlier => places.get(key).is_none_or(|other| *other < at),
         };
+        let is_filtered = entries.len() < MANY && txn.isolation() != Isolation::Serializable;
+        let filters = Vec::from_iter(entries.iter().take_while(|_| is_filtered).map(|entry| self.filter(txn, entry)));
         let mut found = BTreeMap::new();
         for first in (0..entries.len()).step_by(ENTRIES_AT_ONCE) {
             let mut open = Vec::new();
@@ -281,7 +318,8 @@ impl<'l> Exclusion<'l> {
             }
             while !open.is_empty() {
                 let (owners, spans): (Vec<usize>, Vec<Span>) = open.drain(..open.len().min(SPANS_AT_ONCE)).unzip();
-                for (at, page) in owners.into_iter().zip(reading.pages(txn, &spans, PAGE).await?) {
+                let used = Vec::from_iter(owners.iter().filter_map(|at| filters.get(*at).cloned()));
+                for (at, page) in owners.into_iter().zip(reading.pages(txn, &spans, &used, PAGE).await?) {
                     interrupt::turn(8 * page.pairs.len()).await?;
                     for (_, stored) in page.pairs.iter().filter(|(key, _)| is_rival(at, key)) {
                         let other = self.stored_values(stored, &entries[at].values)?;
@@ -332,9 +370,15 @@ impl<'l> Exclusion<'l> {
 
     /// For ON CONFLICT: the positions of the unwritten entries that clash with a stored one.
     pub(super) async fn taken(&self, txn: &mut Transaction, entries: &[Entry]) -> Result<BTreeSet<usize>> {
+        let (mark, mut reading) = (txn.mark(), Reading::of_writer(txn));
         self.lock(txn, entries.iter()).await?;
-        let how = (Rivals::All, Reading::of_writer(txn));
-        Ok(self.search(txn, entries, how, true).await?.into_keys().collect())
+        // The rows that are written get their own check. At READ COMMITTED, the skipped ones depend on nothing.
+        reading.looks_only |= txn.has_firm_locks();
+        let taken = self.search(txn, entries, (Rivals::All, reading), true).await?;
+        if taken.len() == entries.len() && txn.has_firm_locks() {
+            txn.unlock_since(mark).await;
+        }
+        Ok(taken.into_keys().collect())
     }
 
     /// Whether an entry clashes with one of those that are about to be written.

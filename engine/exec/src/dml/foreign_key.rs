@@ -7,13 +7,14 @@
 //! ```
 //! The parent is not locked. Its read is validated at commit, so children of one parent can be inserted concurrently.
 //! At READ COMMITTED, whose clients do not expect to retry, both sides take locks as in PostgreSQL: the deletion of a
-//! parent and the insertion of a child wait for each other, and the later one fails.
+//! parent and the insertion of a child wait for each other, and the later one fails. A stricter transaction that inserts
+//! a child yields to these locks at its commit.
 //!
 //! Invariant: a key with a NULL has no parent; it needs none, unless MATCH FULL finds other values beside the NULL.
 
 use super::events::{Cause, Check, Turn, Work, queue};
-use super::unique::depend_on;
-use super::{Row, TableLayout, violation};
+use super::{Row, TableLayout, presence, violation};
+use crate::catalog::read_filter;
 use crate::change::Change;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
@@ -23,13 +24,15 @@ use bytes::Bytes;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_storage::Span;
-use quorate_txn::{Columns, Isolation, LockMode, LockWait, Scan, Transaction};
+use quorate_txn::{Columns, ImpliedLock, Isolation, LockMode, LockWait, Scan, Transaction};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Value, cast, interrupt};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum entries in a page of children, and the number of keys whose children are searched for together.
 const PAGE: usize = 1_024;
+/// Maximum hashes that the filters of one search send with the commit.
+const MAX_FILTERED: usize = 65_536;
 
 /// A foreign key, with the catalog that has the partitions of its parent.
 pub type Parent<'p> = (&'p CatalogView, &'p ForeignKeyLink);
@@ -245,37 +248,45 @@ async fn without_parent_here(
     wanted.sort_unstable();
     wanted.dedup_by(|later, first| later.0 == first.0);
     let (wanted, places): (Vec<Vec<u8>>, Vec<usize>) = wanted.into_iter().unzip();
-    let (lock, is_primary) = (lock_of_rows(txn), link.parent_index.id == link.parent.primary.id);
-    let found = look_up(txn, &wanted, lock.filter(|_| is_primary)).await?;
-    if lock.is_some() && !is_primary {
-        // A deletion locks the row, not its entries.
-        let primary = IndexLayout::new(&link.parent, &link.parent.primary);
-        let rows = found.iter().flatten().map(|entry| index.row_key_of(&primary.prefix, entry));
-        let rows = rows.collect::<Result<Vec<_>>>()?;
-        look_up(txn, &rows, lock).await?;
-    }
-    let mut missing = Vec::new();
-    for ((key, at), found) in wanted.iter().zip(places).zip(found) {
-        match found {
-            Some(_) => depend_on(txn, key),
-            None => missing.push(at),
-        }
-    }
+    let found = find_parents(txn, link, &index, &wanted).await?;
+    let mut missing =
+        Vec::from_iter(places.into_iter().zip(found).filter_map(|(at, found)| found.is_none().then_some(at)));
     missing.sort_unstable();
     Ok(missing)
 }
 
-/// Reads keys only for their existence, so that a concurrent update of a parent is no conflict.
-async fn look_up(
+/// Looks keys up in the parent's index, and locks their rows or implies those locks. The commit depends only on their existence, so a
+/// concurrent update of a parent is no conflict.
+async fn find_parents(
     txn: &mut Transaction,
+    link: &ForeignKeyLink,
+    index: &IndexLayout,
     keys: &[Vec<u8>],
-    lock: Option<(LockMode, LockWait)>,
 ) -> Result<Vec<Option<Bytes>>> {
-    let there: Columns = Some([].into());
-    Ok(match keys {
-        [key] => vec![txn.get_columns(key, lock, &there).await?],
-        many => txn.get_many_columns(many, lock, &there).await?,
-    })
+    let (locks, is_primary) = (lock_of_rows(txn).is_some(), link.parent_index.id == link.parent.primary.id);
+    let implied = txn.implying(ImpliedLock::Parent);
+    let found = match keys {
+        _ if locks && is_primary => Box::pin(presence::lock_rows(txn, keys)).await?.0,
+        [key] => vec![txn.get_columns(key, None, &implied).await?],
+        _ => txn.get_many_columns(keys, None, &implied).await?,
+    };
+    if txn.isolation() != Isolation::Serializable {
+        keys.iter().zip(&found).filter(|(_, found)| found.is_some()).for_each(|(key, _)| txn.depend_on(key, &implied));
+    }
+    let mut rows = Vec::new();
+    if !is_primary {
+        // A deletion locks the row, not its entries.
+        let primary = IndexLayout::new(&link.parent, &link.parent.primary);
+        rows = found.iter().flatten().map(|entry| index.row_key_of(&primary.prefix, entry)).collect::<Result<_>>()?;
+        rows.iter().for_each(|row| txn.depend_on(row, &implied));
+        if locks {
+            Box::pin(presence::lock_rows_of_entries(txn, &rows, keys, &found)).await?;
+        }
+    }
+    if !locks && txn.is_again() {
+        txn.lock_implied_parents(if is_primary { keys } else { &rows }).await?;
+    }
+    Ok(found)
 }
 
 /// The lock that keeps a referenced row from being deleted; `None` if the commit validates that instead.
@@ -302,6 +313,21 @@ fn as_child(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Option<Row> {
     as_parent(env, link, &converted).is_ok_and(|back| back == key).then_some(converted)
 }
 
+/// The changes that matter to a search for the children of `keys` in so many spans of the table itself, which have other rows too.
+fn columns_searched(txn: &Transaction, env: &Env, link: &ForeignKeyLink, keys: &[Row], spans: usize) -> Columns {
+    let is_exact =
+        link.types().all(|(child, parent)| child.inexact_collation().is_none() && parent.inexact_collation().is_none());
+    let filtered = || {
+        let columns = link.child_columns.iter().map(|place| &link.child.columns[*place]);
+        let columns = Vec::from_iter(columns.map(|column| (column.id.0, &column.ty)));
+        let keys = Vec::from_iter(keys.iter().filter_map(|key| as_child(env, link, key)));
+        txn.filtering(&read_filter::with_keys(&columns, &keys)?)
+    };
+    let filters = is_exact && txn.isolation() != Isolation::Serializable && keys.len() * spans <= MAX_FILTERED;
+    let of_key = || Some(BTreeSet::from_iter(link.key.columns.iter().map(|column| column.0)).into_iter().collect());
+    filters.then(filtered).flatten().or_else(of_key)
+}
+
 /// For each of these parent keys, up to `most` whole child rows that refer to it. Keys that the index cannot
 /// distinguish share one scan, so a table without an index is read once for all of them.
 pub(super) async fn find_children(
@@ -324,11 +350,15 @@ pub(super) async fn find_children(
     }
     // The spans left to scan, each with the positions of its keys.
     let mut open: Vec<(Span, Vec<usize>)> = prefixes.into_iter().map(|(key, at)| (Span::prefix(&key), at)).collect();
-    // Without an index of the key the spans have other rows too, whose other columns may change.
-    let columns = BTreeSet::from_iter(link.key.columns.iter().map(|column| column.0));
-    let used: Columns = link.child_index.is_none().then(|| columns.into_iter().collect());
+    if open.is_empty() {
+        return Ok(vec![Vec::new(); keys.len()]);
+    }
+    let used = if link.child_index.is_none() { columns_searched(txn, env, link, keys, open.len()) } else { None };
     open.iter().for_each(|(span, _)| txn.must_stay_valid(span.clone(), &used));
-    let (mut found, lock) = (vec![Vec::<Row>::new(); keys.len()], lock_of_rows(txn));
+    // A firm lock on the parent keeps new children out, so the search needs no locks if it sees the earlier ones.
+    txn.check_former_holders()?;
+    let lock = lock_of_rows(txn).filter(|_| link.child_index.is_some() || !txn.has_firm_locks());
+    let mut found = vec![Vec::<Row>::new(); keys.len()];
     let mut limit = most.saturating_mul(16).min(PAGE);
     while !open.is_empty() {
         let later = open.split_off(open.len().min(PAGE));
@@ -358,6 +388,11 @@ pub(super) async fn find_children(
         open.retain(|(_, keys)| keys.iter().any(|at| found[*at].len() < most));
         open.extend(later);
         limit = PAGE;
+    }
+    // A child that would fail the statement may be about to go. Cascades lock their children when they change them.
+    if most == 1 && txn.has_firm_locks() {
+        let children = Vec::from_iter(found.iter().flatten().map(|child| layout.primary.row_key(child)));
+        Box::pin(presence::lock_rows(txn, &children)).await?;
     }
     Ok(found)
 }

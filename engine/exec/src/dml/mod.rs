@@ -13,7 +13,8 @@
 //! ```text
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs, replica/ (subscriptions)
 //!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs, notes.rs (vector indexes)
-//!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages)
+//!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages),
+//!                 presence.rs (waits for the writers of rows)
 //!   later work    events.rs, deferred.rs, trigger.rs
 //! ```
 //!
@@ -36,6 +37,7 @@ mod merge;
 mod notes;
 mod partition;
 mod parts;
+mod presence;
 mod replica;
 mod store;
 mod trigger;

@@ -8,8 +8,8 @@
 //! batch may exchange keys. Rows are in the columns of this table, which may be a partition of the statement's.
 
 use super::layout::{Pair, spare_pair};
-use super::unique::{MANY, are_free, read_key, read_keys, waits};
-use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, partition, violation};
+use super::unique::{MANY, are_free, is_taken, read_new_keys, waits};
+use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, partition, presence, violation};
 use crate::catalog::enter_partition;
 use crate::change::Change;
 use crate::eval::{Context, Env};
@@ -100,10 +100,15 @@ impl Store<'_> {
         }
         let taken = match &claims[..] {
             [] => None,
-            [(claim, key)] if !key.is_prefix => read_key(context.txn, &key.key).await?.map(|_| *claim),
+            [(claim, key)] if !key.is_prefix => is_taken(context.txn, &key.key).await?.then_some(*claim),
             _ => boxed(|| first_taken(context.txn, claims)).await?,
         };
         if let Some(Claim { change, index }) = taken {
+            if let Some(secondary) = index.filter(|_| context.txn.has_firm_locks())
+                && let Some(unique) = layout.index(index).unique_key(changes[change].row())
+            {
+                boxed(|| presence::await_duplicate(context.txn, layout, secondary, unique)).await?;
+            }
             *place = change;
             let key = layout.index(index).values(changes[change].row());
             return Err(violation::unique(context.env, &layout.table, layout.descriptor(index), &key));
@@ -287,7 +292,7 @@ async fn first_taken(txn: &mut Transaction, mut claims: Vec<(Claim, UniqueKey)>)
     #[expect(clippy::disallowed_methods, reason = "a hot sort")]
     claims.sort_by_key(|(claim, _)| claim.change);
     let (claims, keys): (Vec<Claim>, Vec<UniqueKey>) = claims.into_iter().unzip();
-    let present = read_keys(txn, &keys).await?;
+    let present = read_new_keys(txn, &keys).await?;
     let (mut seen, several) = (BTreeSet::new(), keys.len() > 1);
     let taken = keys.iter().zip(present).position(|(key, present)| present.is_some() || several && !seen.insert(key));
     Ok(taken.and_then(|at| claims.into_iter().nth(at)))

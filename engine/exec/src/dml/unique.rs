@@ -3,8 +3,8 @@
 use super::Row;
 use crate::keys::{IndexLayout, UniqueKey};
 use quorate_storage::Span;
-use quorate_txn::{Isolation, LockMode, LockWait, Scan, Transaction};
-use quorate_types::error::Result;
+use quorate_txn::{Extent, Isolation, KeepLocks, LockMode, LockWait, Scan, Transaction};
+use quorate_types::error::{Result, wants_restart};
 use quorate_types::interrupt;
 
 /// From this many keys on, it pays to check first whether the span that they cover is empty.
@@ -31,20 +31,42 @@ fn lock_of(txn: &Transaction) -> Option<(LockMode, LockWait)> {
     waits(txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait))
 }
 
-/// Like [`read_keys`], of one whole key.
-pub async fn read_key(txn: &mut Transaction, key: &[u8]) -> Result<Option<bytes::Bytes>> {
-    let found = txn.get(key, lock_of(txn)).await?;
-    if found.is_some() {
-        depend_on(txn, key);
+/// Whether one whole key is taken; see [`read_keys`].
+pub async fn is_taken(txn: &mut Transaction, key: &[u8]) -> Result<bool> {
+    let Some(lock) = lock_of(txn) else { return Ok(txn.get(key, None).await?.is_some()) };
+    let found = txn.inserter().get(key, Some(lock)).await;
+    // The statement fails if the key is still taken, so it need not start again.
+    if matches!(found, Err(quorate_txn::Error::RestartStatement))
+        && txn.has_firm_locks()
+        && txn.lock_newest(&[key.to_vec()], lock.0, KeepLocks::Absent).await?.values != [None]
+    {
+        return Ok(true);
     }
-    Ok(found)
+    Ok(found?.is_some())
+}
+
+/// Like [`read_keys`], for a statement that fails if one of the keys is taken. It need not start again to do so.
+pub async fn read_new_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
+    let found = read_keys(txn, keys).await;
+    if txn.has_firm_locks() && found.as_ref().is_err_and(wants_restart) {
+        let keys = Vec::from_iter(keys.iter().map(|unique| unique.key.clone()));
+        let newest = txn.lock_newest(&keys, LockMode::NoKeyUpdate, KeepLocks::Absent).await?.values;
+        if newest.iter().any(Option::is_some) {
+            return Ok(newest);
+        }
+    }
+    found
 }
 
 /// Reads keys that are expected to be free, and returns their values. The write of a free key validates that it stayed
 /// free.
 pub async fn read_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
+    let prefixes = Vec::from_iter(keys.iter().filter(|unique| unique.is_prefix).map(|unique| unique.key.clone()));
+    if !prefixes.is_empty() {
+        txn.guard_entries(&prefixes, Extent::WHOLE).await?;
+    }
     let lock = lock_of(txn);
-    let found = find_keys(txn, keys, lock).await?;
+    let found = find_keys(&mut txn.inserter(), keys, lock).await?;
     for (unique, _) in keys.iter().zip(&found).filter(|(unique, found)| !unique.is_prefix && found.is_some()) {
         depend_on(txn, &unique.key);
     }

@@ -120,6 +120,22 @@ impl Interval {
     }
 }
 
+/// The first and the last position of a value, in 64 bits. Those of values that pass `&&` overlap; with `touching`, also those of
+/// values that pass `-|-`.
+pub fn extent(class: Class, value: &Value, touching: bool) -> Option<(u64, u64)> {
+    let Interval { space, low, mut high } = Interval::of(class, value)?;
+    // Different numerics may share a position, so an excluded bound still counts there.
+    if space == RANGES
+        && !touching
+        && let range::Edge::At(bound, range::Side::Before) = range::hull(value)?.upper
+        && !matches!(bound, Value::Numeric(_))
+    {
+        high = high.saturating_sub(1).max(low);
+    }
+    let surplus = space.bits.saturating_sub(u64::BITS);
+    Some(((low >> surplus) as u64, (high >> surplus) as u64))
+}
+
 /// Whether two values that are not NULL pass `&&`.
 pub fn overlap(class: Class, one: &Value, other: &Value) -> Result<bool> {
     if class == Class::Range {

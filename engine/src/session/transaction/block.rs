@@ -12,6 +12,7 @@ use super::commit_trace::LastCommit;
 use super::retry_hint::with_retry_hint;
 use super::savepoint::Savepoint;
 use crate::error::{Error, SqlState};
+use crate::session::statement::execution::failed_transaction;
 use crate::session::statement::stream::Stream;
 use crate::session::{CommandTag, Notice, Session};
 use parking_lot::Mutex;
@@ -34,6 +35,8 @@ pub struct Block {
     pub alone: bool,
     /// A statement failed.
     pub failed: bool,
+    /// It has failed outside of a running statement, and still has the locks that the failure releases.
+    owes_unlock: bool,
     /// The isolation level.
     pub isolation: Isolation,
     /// READ COMMITTED was asked for as READ UNCOMMITTED, and is shown so.
@@ -130,6 +133,7 @@ impl Session {
             explicit,
             alone: false,
             failed: false,
+            owes_unlock: false,
             isolation: isolation_of(level),
             is_named_uncommitted: level == IsolationLevel::ReadUncommitted,
             read_only: modes.read_only.unwrap_or(self.settings.derived().read_only) || modes.as_of.is_some(),
@@ -200,17 +204,21 @@ impl Session {
         self.fail();
         self.end_open(Err(error));
         let Some(block) = &mut self.block else { return };
+        block.owes_unlock = false;
         if block.explicit
-            && !block.savepoints.is_empty()
-            && !error.is_retryable()
-            && let (Some(txn), Some(mark)) = (&mut block.txn, mark)
+            && mark.is_some()
+            && let (Some(txn), Some(savepoint)) = (&mut block.txn, block.savepoints.last())
+            && savepoint.survives(error)
         {
+            // All since the last savepoint will be undone, so its locks go now. That ends a deadlock.
+            let mark = savepoint.mark;
+            self.state.keeper.give_up_since(savepoint.claims);
             txn.rollback_to(mark);
             txn.cancel_deferral();
             txn.unlock_since(mark).await;
             // The client learns something about the reads, so the transaction can no longer be restarted silently.
             block.statements += 1;
-            return;
+            return self.state.keeper.settle().await;
         }
         self.drop_attempt().await;
         if self.block.as_ref().is_some_and(|block| !block.explicit) {
@@ -346,16 +354,27 @@ impl Session {
     /// becomes Failed, an implicit transaction is dropped at [`Session::sync`]. Nothing changes otherwise.
     pub fn fail(&mut self) {
         if let Some(block) = &mut self.block {
+            block.owes_unlock |= !block.failed;
             block.failed = true;
         }
         self.show_state();
+    }
+
+    /// Releases the locks of a block after [`Session::fail`], as any other error does.
+    async fn unlock_failed(&mut self) {
+        if self.block.as_ref().is_some_and(|block| block.explicit && block.failed && block.owes_unlock) {
+            Box::pin(self.statement_failed(self.mark(), &failed_transaction())).await;
+        }
     }
 
     /// Ends the implicit transaction of a pipeline: commits it, or drops it if a statement failed.
     #[crate::boxed]
     pub async fn sync(&mut self) -> Result<(), Error> {
         match &self.block {
-            Some(block) if block.explicit => Ok(()),
+            Some(block) if block.explicit => {
+                self.unlock_failed().await;
+                Ok(())
+            }
             Some(block) if block.failed => {
                 self.abandon().await;
                 Ok(())

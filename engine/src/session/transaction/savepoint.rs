@@ -12,12 +12,12 @@ pub(in crate::session) struct Savepoint {
     name: String,
     /// The number of streams begun before the savepoint.
     streams: u64,
-    mark: Mark,
+    pub(super) mark: Mark,
     deferred: quorate_exec::DeferredMark,
     /// The position among the LISTENs and UNLISTENs of the transaction.
     listens: usize,
     /// The position among the table and advisory locks of the transaction.
-    claims: u64,
+    pub(super) claims: u64,
     first: bool,
     /// The catalog, if it held changes of this transaction; otherwise it is that of the transaction's S, which may move.
     changed: Option<Arc<CatalogView>>,
@@ -27,6 +27,14 @@ pub(in crate::session) struct Savepoint {
     /// A later SET TRANSACTION lasts only until the savepoint is released or rolled back to.
     read_only: bool,
     _memory: MemoryCharge,
+}
+
+impl Savepoint {
+    /// Whether the attempt can go on from here after an error. The victim of a deadlock has only been refused a lock; it starts a new
+    /// attempt only if that loses nothing.
+    pub(super) fn survives(&self, error: &Error) -> bool {
+        !error.is_retryable() || error.is(SqlState::DEADLOCK_DETECTED) && !self.first
+    }
 }
 
 impl Session {

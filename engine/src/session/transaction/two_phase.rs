@@ -1,13 +1,12 @@
 //! PREPARE TRANSACTION, COMMIT PREPARED, ROLLBACK PREPARED: a transaction that outlives its session.
 //!
 //! ```text
-//!   PREPARE TRANSACTION 'gid'    the block ends in any case     the rows it wrote stay locked, its session and node may go
+//!   PREPARE TRANSACTION 'gid'    the block ends in any case     its rows stay locked, its session and node may go
 //!   COMMIT PREPARED 'gid'        from any session of the database, on any node
 //!   ROLLBACK PREPARED 'gid'      the same
 //! ```
-//! This works as in PostgreSQL, with two differences. A read of rows that a prepared transaction has written waits
-//! until it has ended, because its position in the order of all transactions is already fixed. And rows that were only
-//! locked (`FOR UPDATE`) are unlocked once it is prepared; that order keeps its reads valid.
+//! This works as in PostgreSQL, with one difference. A read of rows that a prepared transaction has written waits
+//! until it has ended, because its position in the order of all transactions is already fixed.
 //!
 //! A change of the catalog is refused: sessions learn of it by its commit ID, and cannot wait for one that may commit
 //! days later at an ID below those that they have seen.

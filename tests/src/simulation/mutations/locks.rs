@@ -19,6 +19,26 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("locks_end_with_the_vote_that_replaced_them"),
     },
     Mutation {
+        name: "former-holder-forgotten",
+        what: "the next holder of a row lock commits below the former one",
+        finder: Finder::Test("the_next_holder_of_a_row_commits_after_the_former"),
+    },
+    Mutation {
+        name: "prepared-locks-unstored",
+        what: "the row locks of a prepared transaction are lost with their leader",
+        finder: Finder::Test("a_prepared_transaction_keeps_its_locks_over_a_crash"),
+    },
+    Mutation {
+        name: "implied-lock-unchecked",
+        what: "a child is committed although a transaction at READ COMMITTED has locked its parent",
+        finder: Finder::Test("a_stricter_writer_yields_to_the_deleter_of_its_parent"),
+    },
+    Mutation {
+        name: "filter-passes-nothing",
+        what: "the deleter of a parent overlooks a new child in a table without an index",
+        finder: Finder::Test("the_deleter_of_a_parent_minds_only_its_own_children"),
+    },
+    Mutation {
         name: "grant-unchecked",
         what: "a lock is told that was lost while its request waited",
         finder: Finder::Test("a_lock_that_came_and_went_is_not_told"),

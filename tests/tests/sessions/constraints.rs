@@ -1,0 +1,114 @@
+//! Constraints wait for the writers of the rows that they depend on, and for no others.
+
+use super::{READ_COMMITTED, Session, beside, scene};
+use quorate_tests::simulation::World;
+use std::sync::Arc;
+
+const BY_DEFAULT: &str = "SET default_transaction_isolation = 'read committed'; SET lock_timeout = '5s'";
+
+#[test]
+fn an_insert_waits_for_the_writer_of_the_row_in_its_way() {
+    scene("", async |_, mut inserter, mut writer| {
+        inserter.run(BY_DEFAULT).await;
+        for (key, value, clause) in [
+            ("PRIMARY KEY", "1", "ON CONFLICT DO NOTHING"),
+            ("UNIQUE", "1", "ON CONFLICT DO NOTHING"),
+            ("UNIQUE", "1", ""),
+            ("UNIQUE NULLS NOT DISTINCT", "NULL", ""),
+            ("UNIQUE DEFERRABLE", "1", ""),
+        ] {
+            let insert = format!("INSERT INTO u VALUES ({value}, 0) {clause}");
+            writer.run(&format!("CREATE TABLE u (k int {key}, v int); {insert}")).await;
+            let refused = if clause.is_empty() { "23505" } else { "" };
+            for (change, code, rows) in
+                [("DELETE FROM u", "", 1), ("UPDATE u SET v = 1", refused, 1), ("UPDATE u SET k = 2", "", 2)]
+            {
+                assert_eq!(
+                    beside(&mut inserter, &insert, &mut writer, [change, "SELECT 1"]).await,
+                    [code, ""],
+                    "{key}: {change}"
+                );
+                assert_eq!(writer.number("SELECT count(*) FROM u").await, rows, "{key}: {change}");
+            }
+            writer.run("DROP TABLE u").await;
+        }
+    });
+}
+
+#[test]
+fn a_row_that_an_insert_has_skipped_does_not_stay_locked() {
+    scene("", async |_, mut inserter, mut writer| {
+        let insert = format!("{READ_COMMITTED}; INSERT INTO t VALUES (1, 0), (2, 0) ON CONFLICT DO NOTHING");
+        for change in ["INSERT INTO t VALUES (2, 0)", "UPDATE t SET n = 1"] {
+            assert_eq!(beside(&mut inserter, &insert, &mut writer, [change, "SELECT 1"]).await, ["", ""]);
+            assert_eq!(writer.code("SELECT FROM t FOR UPDATE NOWAIT").await, "", "{change}");
+            inserter.run("COMMIT").await;
+        }
+    });
+}
+
+#[test]
+fn a_stricter_writer_yields_to_the_deleter_of_its_parent() {
+    let play = async |_: &Arc<World>, mut inserter: Session, mut deleter: Session| {
+        deleter.run("CREATE UNIQUE INDEX ON t (n); INSERT INTO t VALUES (2, 2), (3, 3)").await;
+        deleter.run("CREATE TABLE c (id int REFERENCES t, n int REFERENCES t (n))").await;
+        let mut codes = Vec::new();
+        for (child, change) in [
+            ("1, NULL", "DELETE FROM t WHERE id = 1"),
+            ("NULL, 2", "DELETE FROM t WHERE id = 2"),
+            ("3, NULL", "UPDATE t SET n = n WHERE id = 3; DELETE FROM t WHERE id = 3"),
+        ] {
+            let insert = format!("INSERT INTO c VALUES ({child})");
+            codes.push(beside(&mut inserter, &insert, &mut deleter, [change, "SELECT 1"]).await);
+        }
+        codes
+    };
+    assert_eq!(["implied-lock-unchecked", ""].map(|bug| scene(bug, play)), [[["", "40001"]; 3], [["23503", ""]; 3]]);
+}
+
+#[test]
+fn the_deleter_of_a_parent_minds_only_its_own_children() {
+    let play = async |_: &Arc<World>, mut other: Session, mut deleter: Session| {
+        other.run("INSERT INTO t VALUES (2, 0), (3, 0); CREATE TABLE c (k bigint REFERENCES t); INSERT INTO c VALUES (1), (2)").await;
+        other.run(BY_DEFAULT).await;
+        let delete = format!("{READ_COMMITTED}; DELETE FROM t WHERE id = 2");
+        assert_eq!(
+            beside(&mut deleter, &delete, &mut other, ["DELETE FROM c WHERE k = 2", "SELECT 1"]).await,
+            ["", ""]
+        );
+        other.run("DELETE FROM c; INSERT INTO c VALUES (1), (NULL)").await;
+        deleter.run("COMMIT; BEGIN ISOLATION LEVEL REPEATABLE READ; DELETE FROM t WHERE id = 3").await;
+        other.run("BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO c VALUES (3); COMMIT").await;
+        deleter.code("COMMIT").await
+    };
+    assert_eq!(["filter-passes-nothing", ""].map(|bug| scene(bug, play)), ["", "40001"]);
+}
+
+#[test]
+fn an_update_of_a_parent_does_not_restart_the_insert_of_a_child() {
+    scene("", async |_, mut inserter, mut writer| {
+        inserter.run(&format!("CREATE TABLE c (id serial, k int REFERENCES t); {BY_DEFAULT}")).await;
+        let insert = "INSERT INTO c (k) SELECT 1 FROM pg_sleep(2)";
+        assert_eq!(beside(&mut inserter, insert, &mut writer, ["UPDATE t SET n = 1", "SELECT 1"]).await, ["", ""]);
+        assert_eq!(writer.number("SELECT id FROM c").await, 1);
+    });
+}
+
+#[test]
+fn bookings_that_only_touch_do_not_meet() {
+    scene("", async |_, mut first, mut second| {
+        second.run(BY_DEFAULT).await;
+        for (ty, own, touching, overlapping) in [
+            ("daterange", "[2030-03-04,2030-03-08)", "[2030-03-01,2030-03-04)", "[2030-03-07,)"),
+            ("tsrange", "[2030-03-04,2030-03-08)", "[2030-03-08,2030-03-09)", "(,2030-03-04]"),
+            ("inet", "10.0.1.0/24", "10.0.0.0/24", "10.0.1.255"),
+        ] {
+            let class = if ty == "inet" { "inet_ops" } else { "" };
+            first.run(&format!("CREATE TABLE stay (at {ty}, EXCLUDE USING gist (at {class} WITH &&))")).await;
+            first.run(&format!("{READ_COMMITTED}; INSERT INTO stay VALUES ('{own}')")).await;
+            second.run(&format!("INSERT INTO stay VALUES ('{touching}')")).await;
+            assert_eq!(second.code(&format!("INSERT INTO stay VALUES ('{overlapping}')")).await, "55P03", "{ty}");
+            first.run("COMMIT; DROP TABLE stay").await;
+        }
+    });
+}

@@ -1,0 +1,152 @@
+//! The holders of one key, and the requests that wait for it.
+//!
+//! As in PostgreSQL, a request for a row waits only for the holders that it conflicts with, so the queue adds no deadlocks. Any
+//! other key is granted in the order of its queue, so that the statements which share a table do not starve a schema change.
+
+use super::Ticket;
+use super::volatile::{Owner, Wake};
+use crate::Attempt;
+use crate::api::{Extent, LockClass, LockMode, LockTerms};
+use smallvec::SmallVec;
+
+/// The number of extents of one key after which an attempt locks all of it, since every request searches them.
+const MAX_EXTENTS: usize = 256;
+
+/// A lock's mode with its terms.
+#[derive(Clone, Copy, Debug)]
+pub struct LockSpec {
+    pub mode: LockMode,
+    pub terms: LockTerms,
+}
+
+impl From<LockMode> for LockSpec {
+    fn from(mode: LockMode) -> LockSpec {
+        LockSpec { mode, terms: LockTerms::ORDINARY }
+    }
+}
+
+impl LockSpec {
+    /// Whether two transactions cannot hold these locks on one key at the same time.
+    pub fn conflicts(self, other: LockSpec) -> bool {
+        let classes = [self.terms.class, other.terms.class];
+        self.mode.conflicts(other.mode)
+            && self.terms.extent.overlaps(other.terms.extent)
+            && (classes.contains(&LockClass::Firm) || !classes.contains(&LockClass::Implied))
+    }
+
+    fn covers(self, other: LockSpec) -> bool {
+        self.mode >= other.mode && self.terms.class >= other.terms.class && self.terms.extent.covers(other.terms.extent)
+    }
+}
+
+/// A lock that is held or wanted.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Hold {
+    pub owner: Owner,
+    pub lock: LockSpec,
+    /// The order of the request for the lock.
+    pub order: u32,
+    /// The order of the latest request that has relied on it.
+    pub renewed: u32,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Waiter {
+    pub ticket: Ticket,
+    pub wanted: Hold,
+}
+
+#[derive(Debug)]
+pub(super) struct LockQueue {
+    pub holders: SmallVec<[Hold; 1]>,
+    pub waiters: Vec<Waiter>,
+    /// Whether a request also waits for those ahead of it.
+    is_fair: bool,
+}
+
+impl LockQueue {
+    pub fn of(key: &[u8]) -> LockQueue {
+        LockQueue { holders: SmallVec::new(), waiters: Vec::new(), is_fair: !super::is_of_table(key) }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.holders.is_empty() && self.waiters.is_empty()
+    }
+
+    pub fn holds(&self, attempt: Attempt, lock: LockSpec) -> bool {
+        self.holders.iter().any(|hold| hold.owner.attempt == attempt && hold.lock.covers(lock))
+    }
+
+    /// Like [`LockQueue::holds`], and notes that a further request relies on the lock.
+    pub fn renew(&mut self, wanted: Hold) -> bool {
+        let held = self
+            .holders
+            .iter_mut()
+            .find(|hold| hold.owner.attempt == wanted.owner.attempt && hold.lock.covers(wanted.lock));
+        held.map(|hold| hold.renewed = hold.renewed.max(wanted.order)).is_some()
+    }
+
+    pub fn knows(&self, attempt: Attempt) -> bool {
+        self.holders.iter().any(|hold| hold.owner.attempt == attempt)
+            || self.waiters.iter().any(|waiter| waiter.wanted.owner.attempt == attempt)
+    }
+
+    fn rivals(&self, attempt: Attempt, lock: LockSpec) -> impl Iterator<Item = &Hold> {
+        self.holders.iter().filter(move |hold| hold.owner.attempt != attempt && hold.lock.conflicts(lock))
+    }
+
+    /// Whether a lock that its owner does not hold yet has to be waited for.
+    pub fn blocks(&self, owner: Owner, lock: LockSpec) -> bool {
+        let is_behind =
+            self.is_fair && self.waiters.first().is_some_and(|first| first.wanted.owner.start <= owner.start);
+        is_behind || !self.holders.is_empty() && self.rivals(owner.attempt, lock).next().is_some()
+    }
+
+    /// Grants a lock or queues its request; returns whether it is granted.
+    pub fn enter(&mut self, mut wanted: Hold, ticket: Ticket) -> bool {
+        let owner = wanted.owner;
+        if wanted.lock.terms.extent != Extent::WHOLE
+            && self.holders.iter().filter(|hold| hold.owner == owner).count() >= MAX_EXTENTS
+        {
+            wanted.lock.terms.extent = Extent::WHOLE;
+        }
+        if !self.blocks(owner, wanted.lock) {
+            self.holders.push(wanted);
+            return true;
+        }
+        // Age keeps a transaction that is run again from starving. At READ COMMITTED, rows go in the order of arrival.
+        let is_by_age = self.is_fair || wanted.lock.terms.class != LockClass::Firm;
+        let younger = self.waiters.iter().position(|waiter| is_by_age && waiter.wanted.owner.start > owner.start);
+        self.waiters.insert(younger.unwrap_or(self.waiters.len()), Waiter { ticket, wanted });
+        false
+    }
+
+    /// Grants the key to the waiters that can have it.
+    pub fn grant(&mut self, wakes: &mut Vec<Wake>) {
+        let mut place = 0;
+        while let Some(&Waiter { ticket, wanted }) = self.waiters.get(place) {
+            if self.rivals(wanted.owner.attempt, wanted.lock).next().is_some() {
+                if self.is_fair {
+                    return;
+                }
+                place += 1;
+                continue;
+            }
+            self.waiters.remove(place);
+            // A weaker lock stays beside a stronger one, since that may be released first.
+            if !self.renew(wanted) {
+                self.holders.push(wanted);
+            }
+            wakes.push(Wake::Granted(ticket));
+        }
+    }
+
+    /// The wait-for edges: to the conflicting holders, or in a fair queue to the request ahead if there is one.
+    pub fn waits(&self) -> impl Iterator<Item = (Ticket, Owner, Attempt)> {
+        self.waiters.iter().enumerate().flat_map(|(place, &Waiter { ticket, wanted })| {
+            let ahead = self.waiters[..place].last().filter(|_| self.is_fair).map(|waiter| &waiter.wanted);
+            let holders = self.rivals(wanted.owner.attempt, wanted.lock).take_while(move |_| ahead.is_none());
+            holders.chain(ahead).map(move |other| (ticket, wanted.owner, other.owner.attempt))
+        })
+    }
+}

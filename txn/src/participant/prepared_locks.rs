@@ -1,0 +1,91 @@
+//! The row locks of a detached transaction, which outlive its gateway and this leader.
+//!
+//! Every range in which the transaction has locks takes part in its votes, even without a write. The vote stores the locks that no
+//! intent replaces, each new leader loads them, and the decision deletes them.
+//!
+//! Invariant: no split separates stored locks from the record of their attempt. It copies them to both halves, so a leader ignores
+//! and deletes those without an undecided record in its range.
+
+use super::holding::MOST_BYTES;
+use super::service::Participant;
+use crate::Attempt;
+use crate::api::{Prepare, RecordKey};
+use crate::lock::Travelling;
+use crate::mvcc::EntryBatch;
+use bincode::{Decode, Encode};
+use quorate_storage::mutation::planted;
+use quorate_storage::{Error, Feature, Keyspace, Span, codec, keys};
+
+/// Begins the keys in this range's part of [`Keyspace::Local`]; the attempt follows.
+const PREFIX: &[u8] = b"floor/prepared/";
+
+/// The stored locks of one attempt.
+#[derive(Encode, Decode)]
+pub(super) struct PreparedLocks {
+    pub record: RecordKey,
+    pub locks: Option<Travelling>,
+}
+
+impl PreparedLocks {
+    /// A span that covers the record and the locks.
+    pub fn span(&self) -> Span {
+        let key = &self.record.part_key;
+        self.locks.as_ref().map_or_else(|| Span::point(key), |locks| locks.span_with(key))
+    }
+}
+
+impl Participant {
+    fn prepared_key(&self, attempt: Attempt) -> Vec<u8> {
+        keys::local_key(self.range, &[PREFIX, &codec::encode(&attempt)].concat())
+    }
+
+    /// Adds the locks of a detached attempt to its vote, and returns their span.
+    pub(super) fn store_prepared_locks(
+        &self,
+        batch: &mut EntryBatch,
+        record: &RecordKey,
+        prepare: &Prepare,
+    ) -> Option<Span> {
+        if prepare.detached.is_none() || !self.store.version().has(Feature::LockRules) {
+            return None;
+        }
+        let state = self.state.lock();
+        let is_unwritten = |key: &[u8]| {
+            prepare.writes.binary_search_by(|write| write.key.as_slice().cmp(key)).is_err()
+                && !state.intents.own(key, prepare.own())
+        };
+        let prepared =
+            PreparedLocks { record: record.clone(), locks: state.locks.pack_attempt(record.attempt, &is_unwritten) };
+        drop(state);
+        let (span, mut value) = (prepared.span(), codec::encode(&prepared));
+        if value.len() > MOST_BYTES || planted("prepared-locks-unstored") {
+            tracing::warn!(range = %self.range, attempt = %record.attempt, "too many locks to store: they end with this leader");
+            value = codec::encode(&PreparedLocks { locks: None, ..prepared });
+        }
+        batch.put(Keyspace::Local, self.prepared_key(record.attempt), value);
+        Some(span)
+    }
+
+    /// Adds the deletion of an attempt's stored locks, if it has any, to its decision.
+    pub(super) fn drop_prepared_locks(&self, batch: &mut EntryBatch, record: &RecordKey) {
+        if self.state.lock().intents.get(record).is_some_and(|holder| holder.locked.is_some()) {
+            batch.delete(Keyspace::Local, self.prepared_key(record.attempt));
+        }
+    }
+
+    /// The stored locks of the undecided attempts in `span`. Adds the deletion of all others to `batch`.
+    pub(super) fn load_prepared_locks(&self, span: &Span, batch: &mut EntryBatch) -> Result<Vec<PreparedLocks>, Error> {
+        let mut undecided = Vec::new();
+        for pair in self.engine.scan(Keyspace::Local, &Span::prefix(&keys::local_key(self.range, PREFIX))) {
+            let (key, value) = pair?;
+            let prepared: PreparedLocks = codec::decode(&value)?;
+            let is_here = span.contains(&prepared.record.part_key);
+            if is_here && self.header(&prepared.record)?.is_some_and(|header| !header.core.state.is_decided()) {
+                undecided.push(prepared);
+            } else {
+                batch.delete(Keyspace::Local, key.to_vec());
+            }
+        }
+        Ok(undecided)
+    }
+}
