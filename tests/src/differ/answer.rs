@@ -119,10 +119,12 @@ pub const EXPLAINED: &[Explanation] = &[
         name: "merged columns in subqueries",
         why: "PostgreSQL takes a column of FULL JOIN ... USING for its two sides, and finds them ungrouped in a subquery",
         fits: |left, right, sql, _| {
-            let refused = |message: &str| message.starts_with("subquery uses ungrouped column");
-            matches!(left, Answer::Failed { message, .. } if refused(message))
-                && right.state().is_none()
-                && sql.split(" FULL JOIN ").skip(1).any(|rest| rest.contains(" USING ("))
+            let Answer::Failed { message, .. } = left else { return false };
+            let name = message.strip_prefix("subquery uses ungrouped column \"");
+            let column = name.and_then(|name| name.split('"').next()?.rsplit('.').next());
+            let lists = sql.split(" FULL JOIN ").skip(1).flat_map(|rest| rest.split(" USING (").skip(1));
+            let mut merged = lists.filter_map(|rest| rest.split(')').next()).flat_map(|list| list.split(", "));
+            right.state().is_none() && merged.any(|name| Some(name) == column)
         },
     },
     Explanation {

@@ -15,6 +15,8 @@ pub(super) const ORDER_OF_SESSIONS: &str =
 pub(super) const CHANGED_WHILE_DROPPED: &str = "UNDROP is refused after a type has changed or a routine has gone";
 pub(super) const UNDONE_ACTION: &str =
     "a trigger has undone a referential action, so PostgreSQL has rows without parent";
+pub(super) const DEFERRED_DEFAULT: &str =
+    "a deferred foreign key is checked at the commit also where SET DEFAULT has put the old key back";
 pub(super) const NEW_ATTRIBUTE: &str = "a new attribute is NULL in old rows, which break a check in PostgreSQL too";
 pub(super) const BODY_READ_BY_PLANNER: &str = "PostgreSQL cannot plan a view that calls a function with a broken body";
 pub(super) const NOT_VALID: &str = "UNDO does not bring back a row that breaks a constraint which is NOT VALID";
@@ -54,14 +56,6 @@ impl Situation<'_> {
         let has_parts = self.sql.starts_with("WITH w AS (DELETE") || has_form(self.sql, "MERGE % THEN DELETE");
         (keys.len() > 1 || has_parts || self.sql.contains(" SET id = ") && keys.iter().any(is_to_itself))
             && keys.iter().any(|sql| sql.contains(" CASCADE") || sql.contains(" SET "))
-    }
-
-    /// Whether the session may have taken a key from a parent, while the other has written a table with a foreign key.
-    fn has_search_of_children(&self) -> bool {
-        let keys = self.story.iter().filter(|sql| has_form(sql, "ALTER TABLE % REFERENCES "));
-        let mut children = keys.filter_map(|sql| sql.split(' ').nth(2));
-        self.own.iter().any(|sql| sql.contains("DELETE") || sql.contains(" SET id = "))
-            && children.any(|table| self.other.iter().any(|sql| sql.contains(&format!(" {table} "))))
     }
 
     /// Whether one session takes keys from a table, and the other deletes or locks rows of one that refers to it.
@@ -128,9 +122,6 @@ fn reason(refusals: &Rules, kind: &str, fits: impl Fn(&str) -> bool) -> Option<S
 pub(super) fn refusal(situation: &Situation<'_>, actual: &Answer) -> Option<String> {
     if actual.state() == Some("40001") && situation.has_one_snapshot() {
         return Some("40001 above READ COMMITTED, beside another transaction".to_owned());
-    }
-    if actual.state() == Some("40001") && situation.has_search_of_children() {
-        return Some("40001 after a search for children without an index, beside their writer".to_owned());
     }
     if actual.state() == Some("40001") && situation.sql == "COMMIT" && situation.has_two_comments() {
         return Some("40001 for one of two transactions that comment on one object".to_owned());
@@ -217,10 +208,16 @@ pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Repl
 pub(super) fn aftermath(refusals: &Rules, difference: &Difference, story: &[String]) -> Option<String> {
     // A check has no statement of its own, and is shown with the one before it.
     let sql = story.last().filter(|_| difference.sql.is_empty()).unwrap_or(&difference.sql);
-    let (shown, story) = (format!("{difference}{sql}"), story.join("\n"));
+    let shown = format!("{difference}{sql}");
     reason(refusals, "Later ", |forms| {
-        forms.split_once(" | ").is_some_and(|(effect, cause)| has_form(&shown, effect) && has_form(&story, cause))
+        forms.split_once(" | ").is_some_and(|(effect, cause)| has_form(&shown, effect) && has_statements(story, cause))
     })
+}
+
+/// Whether the story has a statement for each of the forms in `a ; b`, in that order.
+fn has_statements(story: &[String], forms: &str) -> bool {
+    let mut rest = story.iter();
+    forms.split(" ; ").all(|form| rest.any(|sql| has_form(sql, form)))
 }
 
 /// Whether an error comes from a row's values, constraints, policies or triggers.
@@ -228,4 +225,17 @@ fn is_of_a_row(reply: &Reply) -> bool {
     let Answer::Failed { state, message } = &reply.answer else { return false };
     let is_in_routine = reply.is_nested && !begins(state, &["XX", "0A", "40"]);
     is_in_routine || begins(state, &["22", "23", "21000", "27000", "44000"]) || message.contains("row-level security")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_form_of_a_cause_stays_within_one_statement() {
+        let story = ["CREATE POLICY y ON t USING (true)", "BEGIN", "SELECT 1"].map(str::to_owned);
+        assert!(has_statements(&story, "CREATE POLICY % USING ; SELECT"));
+        assert!(!has_statements(&story, "CREATE POLICY % USING (%SELECT"));
+        assert!(!has_statements(&story, "SELECT ; BEGIN"));
+    }
 }

@@ -243,6 +243,9 @@ impl<'a> Player<'a> {
             self.count(&name);
             return Ok(());
         }
+        if !failures.1 && self.open[session] && self.defers_set_default(session, &expected.answer).await? {
+            return Err(Stop::Explained(explained::DEFERRED_DEFAULT.to_owned()));
+        }
         self.agree(sql, "answer", expected.answer, actual.answer)?;
         self.agree(sql, "command tag", Answer::lines([expected.tag]), Answer::lines([actual.tag]))?;
         if failures.0 {
@@ -251,6 +254,19 @@ impl<'a> Player<'a> {
             self.record.succeeded.push(sql.to_owned());
         }
         self.agree(sql, "log of triggers", comparable_log(sql, &expected.log), comparable_log(sql, &actual.log))
+    }
+
+    /// Whether PostgreSQL's error is of a deferrable key with SET DEFAULT, whose deferred check fails in Quorate too.
+    async fn defers_set_default(&self, session: usize, expected: &Answer) -> Result<bool, String> {
+        if !expected.to_string().starts_with("ERROR 23503: update or delete") {
+            return Ok(false);
+        }
+        let quorate = &self.sessions[session].quorate;
+        let keys = "SELECT conname FROM pg_constraint WHERE condeferrable AND 'd' IN (confdeltype, confupdtype)";
+        let (keys, late) = (quorate.column(keys).await?, quorate.ask("SET CONSTRAINTS ALL IMMEDIATE").await);
+        // PostgreSQL appends a number to the name for each partition of the parent.
+        let names = |error: &Answer, key: &str| error.to_string().contains(&format!("foreign key constraint \"{key}"));
+        Ok(keys.iter().any(|key| names(expected, key) && names(&late, key)))
     }
 
     /// Runs a statement that PostgreSQL lacks. It may be refused, but not with an internal error.
