@@ -28,6 +28,8 @@
 //!   bookings     rooms under exclusion constraints    none is booked twice
 //!   subscription one database follows another        whole transactions, each once; equal in the end
 //!   vectors      vector indexes over moving points    a search of all cells shows what a scan shows; none is short
+//!   numbering    bills numbered under a lock          at mixed levels: distinct numbers, and fresh reads after the lock
+//!   orphans      foreign keys with and without index  at mixed levels: no orphan, and no child for a locked parent
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
@@ -44,8 +46,11 @@ mod foreign_key;
 mod index;
 mod large;
 mod long_fork;
+mod mixed;
 mod mutex;
 mod notify;
+mod numbering;
+mod orphans;
 mod prepared;
 mod register;
 mod schema;
@@ -66,7 +71,7 @@ use quorate_bench::target::{Row, Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 28] = [
+pub const NAMES: [&str; 30] = [
     "bank",
     "list-append",
     "register",
@@ -95,6 +100,8 @@ pub const NAMES: [&str; 28] = [
     "bookings",
     "subscription",
     "vectors",
+    "numbering",
+    "orphans",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -156,6 +163,8 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "bookings" => Arc::new(bookings::Bookings::default()),
         "subscription" => Arc::new(subscription::Subscription::default()),
         "vectors" => Arc::new(vectors::Vectors::default()),
+        "numbering" => Arc::new(numbering::Numbering::default()),
+        "orphans" => Arc::new(orphans::Orphans::default()),
         "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }

@@ -82,6 +82,16 @@ fn vector_indexes_agree_with_their_rows() {
     check(&Plan::of(1, "vectors", 5, 60, &Kind::ALL));
 }
 
+/// `max_staleness` and `postpone_locks` act only between distant nodes.
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn locks_hold_between_transactions_of_all_levels() {
+    for workload in ["numbering", "orphans"] {
+        let report = check(&Plan::of(1, workload, 3, 200, &[Kind::UnevenLinks]));
+        assert!(report.faults.contains_key(Kind::UnevenLinks.name()));
+    }
+}
+
 #[test]
 fn ranges_merge_while_they_are_used() {
     let kinds = [&Kind::ALL[..], &[Kind::MergeStorm]].concat();
