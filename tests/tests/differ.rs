@@ -1,6 +1,6 @@
 //! Random statements get the same answer from every plan and layout of Quorate, and from PostgreSQL 15; a planted error
 //! is found. Stories with schema changes, roles and two sessions behave as in PostgreSQL 15, which the tests start if
-//! it is installed.
+//! it is installed. So do the locks of three interleaved sessions.
 //!
 //! More seeds: `target/release/differ --help`.
 
@@ -10,6 +10,7 @@ use quorate_tests::differ::answer::Answer;
 use quorate_tests::differ::planning::{Planning, Statistics};
 use quorate_tests::differ::run::{Limits, Report};
 use quorate_tests::differ::scenario::coverage;
+use quorate_tests::differ::scenario::interleaving::{self, Story};
 use quorate_tests::differ::scenario::run::{Report as StoryReport, Run};
 use quorate_tests::differ::scenario::servers::{Addresses, Servers};
 use quorate_tests::differ::scene::Layout;
@@ -150,4 +151,36 @@ async fn play_stories(seeds: Range<u64>) -> StoryReport {
     let scripts: String = report.differences.iter().map(|(_, _, script)| script.as_str()).collect();
     assert!(scripts.is_empty(), "{scripts}{report}`differ stories --seeds N` shrinks a story");
     report
+}
+
+/// PostgreSQL checks row 2 again and deletes nothing. A statement that starts again deletes row 1.
+const RESTART: &str = "
+    /* 1 */ BEGIN;
+    /* 1 */ UPDATE item SET n = n + 1;
+    /* 2 */ DELETE FROM item WHERE n = 1;
+    /* 1 */ COMMIT;";
+
+/// A difference after a wait, which no restart explains.
+const PLANTED: &str = "
+    /* 1 */ BEGIN;
+    /* 1 */ UPDATE item SET n = n + 1;
+    /* 2 */ SELECT version() FROM item FOR UPDATE;
+    /* 1 */ COMMIT;";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn interleavings_differ_only_where_a_difference_is_planted() {
+    if programs_or_skip().is_none() {
+        return;
+    }
+    let addresses = Addresses { postgres: std::env::var("DIFFER_POSTGRES").ok(), nodes: 3, ..Addresses::default() };
+    let servers = Servers::open(&addresses).await.unwrap();
+    let mut run = interleaving::Run { servers: &servers, replays: 0, verbose: false, report: Default::default() };
+    let scripts =
+        [("restart", RESTART), ("planted", PLANTED)].map(|(name, it)| (name.to_owned(), Story::of_script(it)));
+    let seeds = (0..4).map(|seed| (format!("seed {seed}"), Story::of_seed(interleaving::RULES, seed)));
+    run.play(seeds.chain(scripts)).await.unwrap();
+    let report = run.report;
+    servers.close().await;
+    assert_eq!(Vec::from_iter(report.differences.values().flatten()), ["planted"], "{report}");
+    assert!(report.restarts > 0 && report.waits > 2, "{report}");
 }

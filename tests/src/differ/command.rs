@@ -1,7 +1,8 @@
 //! Compares answers to random statements:
 //! `differ --seeds 0..1000`, or `differ --duration 5m` for fresh seeds.
 //!
-//! `differ stories` plays stories with changes of the schema, roles and two sessions instead.
+//! `differ stories` plays stories with changes of the schema, roles and two sessions instead, and
+//! `differ interleavings` those of three sessions that wait for each other.
 //!
 //! One script per kind of difference, a summary, and exit code 1 if there was an unexplained one.
 
@@ -10,6 +11,7 @@ use crate::differ::planning::{Planning, Statistics};
 use crate::differ::run::{Limits, Report};
 use crate::differ::scenario::coverage;
 use crate::differ::scenario::grammar::Grammar;
+use crate::differ::scenario::interleaving::{self, Story};
 use crate::differ::scenario::run::Run;
 use crate::differ::scenario::servers::{Addresses, Servers};
 use crate::differ::scenario::step::Step;
@@ -17,7 +19,7 @@ use crate::differ::stage::Stage;
 use crate::postgres::{Directory, Postgres, programs};
 use crate::seeds::Seeds;
 use clap::Parser;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 const USUAL_SEEDS: std::ops::Range<u64> = 0..20;
@@ -62,6 +64,9 @@ struct Arguments {
 enum Command {
     /// Play stories of DDL, DML, roles and two sessions on Quorate and PostgreSQL 15.
     Stories(Stories),
+    /// Interleave three sessions over a few rows: at READ COMMITTED beside PostgreSQL 15, and at mixed levels.
+    #[command(mut_arg("nodes", |nodes| nodes.default_value("3")), mut_arg("backups", |backups| backups.hide(true)))]
+    Interleavings(Interleavings),
 }
 
 #[derive(clap::Args, Debug)]
@@ -87,12 +92,33 @@ struct Stories {
     vectors: bool,
 }
 
+#[derive(clap::Args, Debug)]
+struct Interleavings {
+    #[command(flatten)]
+    addresses: Addresses,
+    #[command(flatten)]
+    seeds: Seeds,
+    /// Play scripts, as this command prints them, instead of seeds.
+    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["seeds", "duration"])]
+    script: Vec<PathBuf>,
+    /// Replays that the shrinking of one difference may take.
+    #[arg(long, default_value_t = 60)]
+    replays: usize,
+    /// Take the statements from a file like tests/src/differ/scenario/interleaving/rules.txt.
+    #[arg(long, value_name = "FILE")]
+    rules: Option<PathBuf>,
+    /// Print each story.
+    #[arg(long)]
+    verbose: bool,
+}
+
 /// Runs what the process's arguments ask for.
 #[tokio::main]
 pub async fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let outcome = match &arguments.command {
         Some(Command::Stories(stories)) => play(stories).await,
+        Some(Command::Interleavings(interleavings)) => interleave(interleavings).await,
         None => compare(&arguments).await,
     };
     match outcome {
@@ -193,9 +219,31 @@ async fn play_seeds(run: &mut Run<'_>, arguments: &Stories) -> Result<(), String
 
 async fn play_scripts(run: &mut Run<'_>, arguments: &Stories) -> Result<(), String> {
     for file in &arguments.script {
-        let text = std::fs::read_to_string(file).map_err(|error| format!("{}: {error}", file.display()))?;
-        run.script(&file.to_string_lossy(), &Step::script(&text)).await?;
+        run.script(&file.to_string_lossy(), &Step::script(&read(file)?)).await?;
     }
     run.report.differences.iter().for_each(|(_, _, script)| println!("{script}"));
     Ok(())
+}
+
+/// Whether the interleavings show nothing unexplained.
+async fn interleave(arguments: &Interleavings) -> Result<bool, String> {
+    let rules = arguments.rules.as_deref().map_or_else(|| Ok(interleaving::RULES.to_owned()), read)?;
+    let servers = Servers::open(&arguments.addresses).await?;
+    let (replays, verbose) = (arguments.replays, arguments.verbose);
+    let mut run = interleaving::Run { servers: &servers, replays, verbose, report: Default::default() };
+    // After Ctrl-C the story is finished, so that its databases are dropped.
+    let interrupt = tokio::spawn(tokio::signal::ctrl_c());
+    let seeds = arguments.seeds.chosen(if arguments.script.is_empty() { USUAL_SEEDS } else { 0..0 });
+    let seeded = seeds.map(|seed| (format!("seed {seed}"), Story::of_seed(&rules, seed)));
+    let script = |file: &PathBuf| (file.display().to_string(), read(file).and_then(|text| Story::of_script(&text)));
+    let stories = arguments.script.iter().map(script).chain(seeded);
+    let played = run.play(stories.take_while(|_| !interrupt.is_finished())).await;
+    let report = run.report;
+    servers.close().await;
+    print!("{report}");
+    played.map(|()| report.differences.is_empty())
+}
+
+fn read(file: &Path) -> Result<String, String> {
+    std::fs::read_to_string(file).map_err(|error| format!("{}: {error}", file.display()))
 }

@@ -57,7 +57,7 @@ impl Grammar {
     }
 }
 
-fn parse(text: &str) -> Rules {
+pub(super) fn parse(text: &str) -> Rules {
     let mut rules = Rules::new();
     let mut name = "";
     let text = text.replace("\n      ", " ");

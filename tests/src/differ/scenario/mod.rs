@@ -8,7 +8,8 @@
 //!   connection  a session and its replies          dump, feed the other two checks
 //!   explained   acceptable differences             coverage   each kind of statement succeeds, or is excused
 //!   databases   their names, and their removal     difference two answers, as they are shown
-//!   run         seeds, shrinking, and the report        vectors    vector indexes on Quorate's side alone
+//!   run         seeds, and the report              vectors    vector indexes on Quorate's side alone
+//!   shrink      drops steps of a story             interleaving  stories of three sessions that wait for each other
 //! ```
 //! The author has no model of the database: after each change of the schema it asks PostgreSQL's catalog what exists.
 //! So a step uses the objects of the steps before it, whatever failed, was rolled back or went with a CASCADE.
@@ -36,8 +37,10 @@ mod dump;
 mod explained;
 mod feed;
 pub mod grammar;
+pub mod interleaving;
 mod player;
 pub mod run;
 pub mod servers;
+mod shrink;
 pub mod step;
 mod vectors;

@@ -8,6 +8,7 @@ use super::explained::{ORDER_OF_ROWS, ORDER_OF_SESSIONS};
 use super::grammar::Grammar;
 use super::player::{Player, Record, Stop};
 use super::servers::Servers;
+use super::shrink::shrink;
 use super::step::{Check, Step, begins, is_open_after};
 use super::vectors;
 use std::collections::{BTreeMap, BTreeSet};
@@ -179,7 +180,10 @@ impl Run<'_> {
         let found = match self.differs(&steps, &outline).await? {
             Some(again) => match self.second_opinion(&again).await? {
                 Some(explanation) => return Ok(Some(explanation)),
-                None => self.shrink(again, &outline).await?,
+                None => {
+                    let differs = async |steps: Vec<Step>| self.differs(&steps, &outline).await;
+                    shrink(again, |it| it.steps.as_slice(), self.replays, differs).await?
+                }
             },
             None => outcome,
         };
@@ -192,29 +196,6 @@ impl Run<'_> {
     async fn differs(&self, steps: &[Step], outline: &str) -> Result<Option<Outcome>, String> {
         let outcome = self.replay(steps).await?;
         Ok(outcome.difference().is_some_and(|it| it.outline() == outline).then_some(outcome))
-    }
-
-    /// Drops runs of steps, long ones first, for as long as the difference stays. The last step shows the difference,
-    /// and is kept.
-    async fn shrink(&self, mut found: Outcome, outline: &str) -> Result<Outcome, String> {
-        let mut length = found.steps.len().div_ceil(4);
-        let mut end = found.steps.len() - 1;
-        for _ in 0..self.replays {
-            if end == 0 {
-                if length == 1 {
-                    break;
-                }
-                (length, end) = (length.div_ceil(3), found.steps.len() - 1);
-            }
-            // Go from the end: a step can be dropped only after those that use its objects.
-            let start = end.saturating_sub(length);
-            if let Some(smaller) = self.differs(&[&found.steps[..start], &found.steps[end..]].concat(), outline).await?
-            {
-                found = smaller;
-            }
-            end = start.min(found.steps.len() - 1);
-        }
-        Ok(found)
     }
 
     /// Checks whether SQL leaves the outcome open, by replaying the story on PostgreSQL in other, equally valid ways.

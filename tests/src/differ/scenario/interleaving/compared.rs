@@ -1,0 +1,150 @@
+//! Plays a story at READ COMMITTED on both sides, and compares rows, errors and waits after each step.
+//!
+//! The player avoids two situations whose outcome PostgreSQL leaves open. Two waiters race when they wake up, so the
+//! second is cancelled once it waits on both sides. A statement with several locks takes them in any order, so while it
+//! waits, the other sessions only commit or roll back. Stories with mixed levels have neither limit.
+
+use super::outcome::{Outcome, Stop};
+use super::side::{Progress, Side};
+use super::story::{SESSIONS, Step};
+use crate::differ::answer::Answer;
+use crate::differ::scenario::difference::Difference;
+use crate::differ::scenario::explained::DEADLOCK;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+const WAITS_FOR_INSERTER: &str = "a statement that asks for a row by its key waits for the transaction that inserts it";
+const WAITS_FOR_LOCKER: &str = "a statement whose key is taken waits for a transaction that has only locked that row";
+
+/// Further time for a wait that only Quorate has, since the release of the lock may be on its way to another node.
+const GRACE: Duration = Duration::from_millis(500);
+
+/// The statements that PostgreSQL gets late: their places in the story, each with that of the step to follow.
+pub(super) type Restarts = BTreeMap<usize, usize>;
+
+struct Player<'a> {
+    postgres: &'a mut Side,
+    quorate: &'a mut Side,
+    steps: &'a [Step],
+    restarts: &'a Restarts,
+    outcome: &'a mut Outcome,
+    /// The place of the statement that waits.
+    waiter: Option<usize>,
+    /// The steps of each session's current transaction.
+    transactions: [Vec<&'a Step>; SESSIONS],
+}
+
+pub(super) async fn play(
+    [postgres, quorate]: &mut [Side; 2],
+    steps: &[Step],
+    restarts: &Restarts,
+    outcome: &mut Outcome,
+) -> Result<(), Stop> {
+    let (waiter, transactions) = Default::default();
+    let mut player = Player { postgres, quorate, steps, restarts, outcome, waiter, transactions };
+    for (at, step) in steps.iter().enumerate() {
+        let are_locks_known = player.waiter.is_none_or(|waiter| steps[waiter].note("one lock").is_some());
+        if player.quorate.accepts(step) && (are_locks_known || step.releases_locks()) {
+            player.step(at).await?;
+        }
+    }
+    Ok(())
+}
+
+impl Player<'_> {
+    async fn step(&mut self, at: usize) -> Result<(), Stop> {
+        let (steps, session) = (self.steps, self.steps[at].session);
+        self.send(at).await?;
+        let mut all = self.compare(at).await?;
+        if all.iter().filter(|progress| progress.waits()).count() > 1 {
+            futures::try_join!(self.postgres.cancel(session), self.quorate.cancel(session))?;
+            futures::try_join!(self.postgres.settle(), self.quorate.settle())?;
+            all = self.compare(at).await?;
+        }
+        self.waiter = self.waiter.into_iter().chain([at]).find(|at| all[steps[*at].session].waits());
+        if self.quorate.is_idle() { self.compare_tables().await } else { Ok(()) }
+    }
+
+    async fn send(&mut self, at: usize) -> Result<(), String> {
+        let (steps, step) = (self.steps, &self.steps[at]);
+        self.outcome.add_step(step);
+        if !self.quorate.is_in_transaction(step.session) {
+            self.transactions[step.session].clear();
+        }
+        self.transactions[step.session].push(step);
+        if let Some(waiter) = self.waiter
+            && step.releases_locks()
+            && self.quorate.waits_for(steps[waiter].session, step.session)
+        {
+            self.outcome.wakeups.push((waiter, at));
+        }
+        if self.restarts.contains_key(&at) {
+            return self.quorate.play(step).await;
+        }
+        futures::try_join!(self.postgres.play(step), self.quorate.play(step))?;
+        if let Some(waiter) = self.waiter.filter(|waiter| self.restarts.get(waiter) == Some(&at)) {
+            self.outcome.restarts += 1;
+            self.postgres.play(&steps[waiter]).await?;
+        }
+        Ok(())
+    }
+
+    /// The progress of the sessions after the step `at`, which must be the same on both sides.
+    async fn compare(&mut self, at: usize) -> Result<[Progress; SESSIONS], Stop> {
+        let mut expected = self.postgres.take();
+        // An earlier play has shown that PostgreSQL waits there.
+        for (waiter, _) in self.restarts.iter().filter(|(waiter, wakeup)| (**waiter..**wakeup).contains(&at)) {
+            expected[self.steps[*waiter].session] = Progress::Waits;
+        }
+        if self.quorate.progress().iter().zip(&expected).any(|(actual, expected)| actual.waits() && !expected.waits()) {
+            self.quorate.ends_within(GRACE).await;
+            self.quorate.settle().await?;
+        }
+        let (actual, mover) = (self.quorate.take(), self.steps[at].session);
+        self.outcome.add_progress(mover, &actual);
+        let mut sessions = [mover].into_iter().chain(0..SESSIONS);
+        let Some(session) = sessions.find(|at| !expected[*at].agrees_with(&actual[*at])) else { return Ok(actual) };
+        if let Some(reason) = self.explanation(session, &expected, &actual).await {
+            return Err(Stop::Explained(reason));
+        }
+        let (expected, actual) = (&expected[session], &actual[session]);
+        Err(Stop::Differs {
+            outline: format!("{}: {} / {}", self.outcome.verb(session), expected.outline(), actual.outline()),
+            details: format!("-- session {}\n-- expected: {expected}\n-- Quorate:  {actual}\n", session + 1),
+        })
+    }
+
+    /// The reason why the progress of a session may differ.
+    async fn explanation(&self, session: usize, expected: &[Progress], actual: &[Progress]) -> Option<&'static str> {
+        let victims = |all: &[Progress]| Vec::from_iter((0..SESSIONS).filter(|at| all[*at].state() == Some("40P01")));
+        let has_waited = match (&victims(expected)[..], &victims(actual)[..]) {
+            ([one], [other]) if one != other => return Some(DEADLOCK),
+            ([], [_]) => true,
+            _ => actual[session].waits() || actual[session].state() == Some("55P03"),
+        };
+        let (step, expected) = (self.transactions[session].last().filter(|_| has_waited)?, &expected[session]);
+        let finds_nothing = expected.has_no_rows() || expected.state() == Some("23503");
+        if finds_nothing && step.note("asks ").is_some_and(|row| self.is_inserted_beside(session, row)) {
+            return Some(WAITS_FOR_INSERTER);
+        }
+        let is_taken = expected.state() == Some("23505") || expected.has_no_rows() && step.sql.contains("DO NOTHING");
+        let probe = format!("SELECT FROM {} FOR UPDATE NOWAIT", step.note("meets ").filter(|_| is_taken)?);
+        (self.postgres.observer.ask(&probe).await.state() == Some("55P03")).then_some(WAITS_FOR_LOCKER)
+    }
+
+    /// Whether the open transaction of another session has sent an INSERT of this row.
+    fn is_inserted_beside(&self, session: usize, row: &str) -> bool {
+        let others = (0..SESSIONS).filter(|other| *other != session && self.quorate.is_in_transaction(*other));
+        others.flat_map(|other| &self.transactions[other]).any(|step| step.note("adds ") == Some(row))
+    }
+
+    async fn compare_tables(&self) -> Result<(), Stop> {
+        let rows = async |side: &Side| side.observer.column("TABLE contents").await.map(Answer::lines);
+        let (expected, actual) = futures::try_join!(rows(self.postgres), rows(self.quorate))?;
+        if expected.difference(&actual, &[]).is_none() {
+            return Ok(());
+        }
+        let difference = Difference { subject: "rows of the tables", sql: String::new(), expected, actual };
+        Err(Stop::Differs { outline: difference.subject.to_owned(), details: difference.to_string() })
+    }
+}

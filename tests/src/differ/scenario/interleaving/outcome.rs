@@ -1,0 +1,68 @@
+//! The record of one play of a story.
+
+use super::side::Progress;
+use super::story::Step;
+
+/// The reason for which a story ends early.
+pub(super) enum Stop {
+    /// Shrinking keeps the outline, so that it does not slip to another fault. The details are lines of comments.
+    Differs { outline: String, details: String },
+    /// The sides are in different states for a reason that is explained.
+    Explained(&'static str),
+    /// A statement of the tester itself has failed.
+    Broken(String),
+}
+
+impl From<String> for Stop {
+    fn from(message: String) -> Stop {
+        Stop::Broken(message)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Outcome {
+    /// The steps that were not passed over.
+    pub steps: Vec<Step>,
+    /// Those steps as a script, with Quorate's waits and errors as comments.
+    pub script: String,
+    /// The number of statements that have waited.
+    pub waits: u64,
+    /// The places in the story of a statement that waited, and of a step with which its blocker released locks.
+    pub wakeups: Vec<(usize, usize)>,
+    /// The number of statements that PostgreSQL got only after their wait.
+    pub restarts: u64,
+    pub stop: Option<Stop>,
+}
+
+impl Outcome {
+    pub fn add_step(&mut self, step: &Step) {
+        self.steps.push(step.clone());
+        self.script += &format!("{step}\n");
+    }
+
+    /// Records the state of Quorate's sessions after a step of the session `mover`.
+    pub fn add_progress(&mut self, mover: usize, all: &[Progress]) {
+        self.waits += u64::from(all[mover].waits());
+        for (session, progress) in all.iter().enumerate() {
+            let is_news = match progress {
+                Progress::Ended(_) => session != mover || progress.state().is_some(),
+                Progress::Waits => session == mover,
+                Progress::Idle | Progress::Hangs => false,
+            };
+            if is_news {
+                self.script += &format!("        -- {}: {}\n", session + 1, progress.outline());
+            }
+        }
+    }
+
+    /// The first word of the session's last statement.
+    pub fn verb(&self, session: usize) -> &str {
+        let last = self.steps.iter().rfind(|step| step.session == session);
+        last.and_then(|step| step.sql.split(' ').next()).unwrap_or_default()
+    }
+
+    /// The outline of the difference, if there is one.
+    pub fn outline(&self) -> Option<&str> {
+        if let Some(Stop::Differs { outline, .. }) = &self.stop { Some(outline) } else { None }
+    }
+}
