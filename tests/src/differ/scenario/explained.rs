@@ -58,22 +58,6 @@ impl Situation<'_> {
             && keys.iter().any(|sql| sql.contains(" CASCADE") || sql.contains(" SET "))
     }
 
-    /// Whether one session takes keys from a table, and the other deletes or locks rows of one that refers to it.
-    fn meets_deleted_children(&self) -> bool {
-        let is_of_both = |key: &String| {
-            let (child, parent) = (key.split(' ').nth(2)?, key.split_once(" REFERENCES ")?.1.split(' ').next()?);
-            let takes_keys = |sql: &str| {
-                sql.starts_with(&format!("DELETE FROM {parent} "))
-                    || sql.starts_with(&format!("UPDATE {parent} ")) && sql.contains(" SET id = ")
-            };
-            let deletes = |sql: &str| {
-                sql.contains(&format!("DELETE FROM {child} ")) || has_form(sql, &format!("% FROM {child} %FOR UPDATE"))
-            };
-            Some(self.other.iter().any(|it| takes_keys(self.sql) && deletes(it) || deletes(self.sql) && takes_keys(it)))
-        };
-        self.story.iter().any(|sql| sql.starts_with("ALTER TABLE ") && is_of_both(sql) == Some(true))
-    }
-
     /// Whether both sessions have commented on one object.
     fn has_two_comments(&self) -> bool {
         let comments = self.own.iter().filter(|sql| sql.starts_with("COMMENT ON "));
@@ -149,11 +133,6 @@ pub(super) fn wait(situation: &Situation<'_>, expected: &Reply) -> Option<&'stat
     {
         return Some(
             "a table lock holds up each statement that may reach the table through partitions or foreign keys",
-        );
-    }
-    if situation.meets_deleted_children() {
-        return Some(
-            "a search for children without an index and the deletion of any row of their table wait for each other",
         );
     }
     let keeps_keys = other_has("REPEATABLE READ") || other_has("SERIALIZABLE");

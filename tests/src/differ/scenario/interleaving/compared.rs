@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 const WAITS_FOR_INSERTER: &str = "a statement that asks for a row by its key waits for the transaction that inserts it";
-const WAITS_FOR_LOCKER: &str = "a statement whose key is taken waits for a transaction that has only locked that row";
+const WAITS_FOR_LOCKER: &str =
+    "a statement whose key is taken waits for one that has locked that row for a change which it did not make";
 
 /// Further time for a wait that only Quorate has, since the release of the lock may be on its way to another node.
 const GRACE: Duration = Duration::from_millis(500);
@@ -124,18 +125,25 @@ impl Player<'_> {
         };
         let (step, expected) = (self.transactions[session].last().filter(|_| has_waited)?, &expected[session]);
         let finds_nothing = expected.has_no_rows() || expected.state() == Some("23503");
-        if finds_nothing && step.note("asks ").is_some_and(|row| self.is_inserted_beside(session, row)) {
+        if finds_nothing
+            && step.note("asks ").is_some_and(|row| self.beside(session).any(|step| step.note("adds ") == Some(row)))
+        {
             return Some(WAITS_FOR_INSERTER);
         }
         let is_taken = expected.state() == Some("23505") || expected.has_no_rows() && step.sql.contains("DO NOTHING");
-        let probe = format!("SELECT FROM {} FOR UPDATE NOWAIT", step.note("meets ").filter(|_| is_taken)?);
+        let may_write =
+            |step: &Step| ["INSERT", "UPDATE", "DELETE", "MERGE"].iter().any(|verb| step.sql.starts_with(verb));
+        let probe = format!(
+            "SELECT FROM {} FOR UPDATE NOWAIT",
+            step.note("meets ").filter(|_| is_taken && self.beside(session).any(may_write))?
+        );
         (self.postgres.observer.ask(&probe).await.state() == Some("55P03")).then_some(WAITS_FOR_LOCKER)
     }
 
-    /// Whether the open transaction of another session has sent an INSERT of this row.
-    fn is_inserted_beside(&self, session: usize, row: &str) -> bool {
-        let others = (0..SESSIONS).filter(|other| *other != session && self.quorate.is_in_transaction(*other));
-        others.flat_map(|other| &self.transactions[other]).any(|step| step.note("adds ") == Some(row))
+    /// The steps of the open transactions of the other sessions.
+    fn beside(&self, session: usize) -> impl Iterator<Item = &Step> {
+        let others = (0..SESSIONS).filter(move |other| *other != session && self.quorate.is_in_transaction(*other));
+        others.flat_map(|other| self.transactions[other].iter().copied())
     }
 
     async fn compare_tables(&self) -> Result<(), Stop> {
