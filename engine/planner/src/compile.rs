@@ -85,7 +85,7 @@ fn make_plan(
             Bound::Query(query) => least.plus(bound.room).provide(|| binder::add_keys(query)),
             _ => (Vec::new(), false),
         };
-        let plan = optimized(bound, least, options, values, knowledge)?;
+        let plan = optimized(bound, least, Options { meets_own_writes: true, ..options }, values, knowledge)?;
         let (needs, room) = (plan.needs.clone(), plan.room);
         if !matches!(plan.body, PlanBody::Query(_)) {
             return Err(Error::new(SqlState::INVALID_CURSOR_DEFINITION, "DECLARE CURSOR takes a query"));

@@ -49,7 +49,7 @@ fn draw(runtime: &Runtime) -> String {
 /// Makes `first` the password of `root` if that has none, and returns whether it is the password now. This is one
 /// transaction, since other nodes may start at the same moment.
 async fn offer(session: &mut Session, first: &str, runtime: &Runtime) -> Result<bool> {
-    run(session, "BEGIN").await?;
+    run(session, "BEGIN ISOLATION LEVEL SERIALIZABLE").await?;
     let rows = run(session, "SELECT rolpassword FROM pg_authid WHERE rolname = 'root'").await?;
     let is_set = match rows.first().and_then(|row| row.first()) {
         Some(Value::Null) => {

@@ -112,3 +112,40 @@ fn bookings_that_only_touch_do_not_meet() {
         }
     });
 }
+
+#[test]
+fn a_child_that_leaves_during_the_wait_does_not_keep_its_parent() {
+    scene("", async |_, mut deleter, mut writer| {
+        writer.run("CREATE TABLE c (k int REFERENCES t, v int); INSERT INTO c VALUES (1, 0)").await;
+        deleter.run(BY_DEFAULT).await;
+        for (change, code) in [("UPDATE c SET v = 1", "23503"), ("UPDATE c SET k = NULL", "")] {
+            let steps = ["SELECT FROM c FOR UPDATE", change];
+            assert_eq!(beside(&mut deleter, "DELETE FROM t", &mut writer, steps).await, [code, ""]);
+        }
+    });
+}
+
+#[test]
+fn many_deletions_of_parents_keep_their_filters() {
+    scene("", async |_, mut deleter, mut writer| {
+        writer.run("INSERT INTO t SELECT generate_series(2, 80), 0; CREATE TABLE c (k int REFERENCES t)").await;
+        deleter.run("BEGIN ISOLATION LEVEL REPEATABLE READ").await;
+        deleter.run("DO $$BEGIN FOR i IN 2..80 LOOP DELETE FROM t WHERE id = i; END LOOP; END$$").await;
+        writer.run("INSERT INTO c VALUES (1)").await;
+        deleter.run("COMMIT").await;
+    });
+}
+
+#[test]
+fn an_insert_does_not_wait_for_a_row_that_is_only_locked() {
+    scene("", async |world, mut inserter, _| {
+        let mut worker = Session::on(world, 0).await;
+        inserter.run(BY_DEFAULT).await;
+        let enqueue = "INSERT INTO t VALUES (1, 0) ON CONFLICT DO NOTHING";
+        worker.run(&format!("{READ_COMMITTED}; SELECT FROM t WHERE id = 1 FOR UPDATE")).await;
+        assert_eq!(inserter.code(enqueue).await, "");
+        assert_eq!(inserter.code("INSERT INTO t VALUES (1, 0)").await, "23505");
+        worker.run("SELECT FROM t WHERE id = 1 FOR UPDATE; DELETE FROM t WHERE id = 1").await;
+        assert_eq!(inserter.code(enqueue).await, "55P03");
+    });
+}

@@ -174,3 +174,29 @@ fn a_locking_cursor_of_a_routine_leaves_out_the_rows_that_were_deleted_since() {
         }
     });
 }
+
+#[test]
+fn a_row_that_the_transaction_has_changed_does_not_count_towards_a_limit() {
+    scene("", async |_, mut one, mut other| {
+        create_jobs(&mut one, JOBS[0]).await;
+        let (first, delete) = ("ORDER BY due LIMIT 1 FOR UPDATE OF job", "DELETE FROM job WHERE id = 6");
+        for statement in [
+            format!("WITH gone AS ({delete} RETURNING 1) SELECT FROM job, gone {first}"),
+            format!("DECLARE c CURSOR FOR SELECT FROM job {first}; {delete}; FETCH c"),
+        ] {
+            one.run(&format!("BEGIN; {statement}")).await;
+            assert_eq!(locked(&mut other).await, 56, "{statement}");
+            one.run("ROLLBACK").await;
+        }
+    });
+}
+
+#[test]
+fn a_volatile_condition_beside_the_key_does_not_turn_a_wait_into_a_conflict() {
+    scene("", async |_, mut waiter, mut holder| {
+        create_jobs(&mut holder, JOBS[0]).await;
+        waiter.run("BEGIN; SELECT FROM t").await;
+        let change = "UPDATE job SET due = due + 1 WHERE id = 1 AND due > random()";
+        assert_eq!(beside(&mut waiter, change, &mut holder, [change, "SELECT 1"]).await, ["", ""]);
+    });
+}

@@ -19,12 +19,14 @@ pub struct LockTerms {
     pub class: LockClass,
     pub keep: KeepLocks,
     pub extent: Extent,
+    /// The holder will ask again before it writes the row. Until then, requests that only wait for writers pass.
+    pub is_lock_only: bool,
 }
 
 impl LockTerms {
     /// The terms of a request that names none.
     pub const ORDINARY: LockTerms =
-        LockTerms { class: LockClass::Ordinary, keep: KeepLocks::All, extent: Extent::WHOLE };
+        LockTerms { class: LockClass::Ordinary, keep: KeepLocks::All, extent: Extent::WHOLE, is_lock_only: false };
 }
 
 /// The transactions that a lock keeps out.

@@ -351,6 +351,7 @@ mod tests {
     fn holder(counter: u64, state: RegisterState, keys: impl Iterator<Item = u32>) -> Holder {
         let attempt = Attempt { gateway: 1, incarnation: 1, counter, birth: TxnId(1) };
         Holder {
+            locked: None,
             record: RecordKey { part_key: vec![0], attempt },
             start: StartId::default(),
             state,

@@ -6,7 +6,7 @@
 use super::Ticket;
 use super::volatile::{Owner, Wake};
 use crate::Attempt;
-use crate::api::{Extent, LockClass, LockMode, LockTerms};
+use crate::api::{Extent, KeepLocks, LockClass, LockMode, LockTerms};
 use smallvec::SmallVec;
 
 /// The number of extents of one key after which an attempt locks all of it, since every request searches them.
@@ -30,12 +30,22 @@ impl LockSpec {
     pub fn conflicts(self, other: LockSpec) -> bool {
         let classes = [self.terms.class, other.terms.class];
         self.mode.conflicts(other.mode)
+            && !self.passes(other)
+            && !other.passes(self)
             && self.terms.extent.overlaps(other.terms.extent)
             && (classes.contains(&LockClass::Firm) || !classes.contains(&LockClass::Implied))
     }
 
+    /// Whether this lock only waits for writers, and the holder of the other is none.
+    fn passes(self, other: LockSpec) -> bool {
+        other.terms.is_lock_only && self.terms.keep != KeepLocks::All
+    }
+
     fn covers(self, other: LockSpec) -> bool {
-        self.mode >= other.mode && self.terms.class >= other.terms.class && self.terms.extent.covers(other.terms.extent)
+        (!self.terms.is_lock_only || other.terms.is_lock_only)
+            && self.mode >= other.mode
+            && self.terms.class >= other.terms.class
+            && self.terms.extent.covers(other.terms.extent)
     }
 }
 

@@ -475,6 +475,8 @@ impl Transaction {
     pub async fn rollback(&mut self) {
         if !self.finished {
             self.finished = true;
+            // The client may try the rows through another node as soon as it has its answer.
+            self.keeps_out |= self.has_firm_locks();
             self.release().await;
         }
     }

@@ -365,7 +365,8 @@ impl Transaction {
 
     fn keep(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock) {
         if shows_all(lock) {
-            let is_kept = value.is_none() || self.terms.keep == KeepLocks::All;
+            // A write must tell the range of itself, even under a lock that is strong enough.
+            let is_kept = !self.terms.is_lock_only && (value.is_none() || self.terms.keep == KeepLocks::All);
             self.known.add(key, value, self.read_id, lock.filter(|_| is_kept).map(|(mode, _)| mode));
         }
     }

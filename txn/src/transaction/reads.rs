@@ -28,8 +28,8 @@ pub const MOST_BYTES: usize = (1 << 20) - (64 << 10);
 const MOST_OVERWRITTEN: usize = 256;
 /// The encoded bytes of a span besides its keys and columns: their lengths, and the ID of the read.
 const SPAN_OVERHEAD: usize = 34;
-/// Maximum number of distinct sets of columns.
-const MOST_COLUMNS: usize = 64;
+/// Maximum number of distinct sets of columns. Each filter and each extent of a constraint is one.
+const MOST_COLUMNS: usize = 1_024;
 /// The index that stands for all columns; the indexes of the sets in [`ReadSet::columns`] follow.
 const ALL: usize = 0;
 
@@ -147,7 +147,7 @@ impl ReadSet {
         if columns.is_none() {
             return ALL;
         }
-        if let Some(known) = self.columns.iter().position(|known| known == columns) {
+        if let Some(known) = self.columns.iter().rposition(|known| known == columns) {
             return known + 1;
         }
         if self.columns.len() + 1 >= MOST_COLUMNS {
@@ -185,12 +185,16 @@ impl ReadSet {
     /// The spans that cover all reads, ascending and disjoint for the same columns; touching ones are joined. Point reads of
     /// keys for which `skip` holds are left out unless a span covers them.
     pub fn spans(&self, skip: impl Fn(&[u8]) -> bool) -> Vec<ReadSpan> {
+        let mut groups: SmallVec<[Vec<Span>; 8]> = SmallVec::from_elem(Vec::new(), self.columns.len() + 1);
+        for (key, place) in self.points.iter().filter(|(key, _)| !skip(key)) {
+            groups[*place].push(Span::point(key));
+        }
+        for (span, place) in &self.spans {
+            groups[*place].push(span.clone());
+        }
         let mut all = Vec::new();
-        for (place, columns) in [&None].into_iter().chain(&self.columns).enumerate() {
-            let points = self.points.iter().filter(|(key, of)| *of == place && !skip(key));
-            let points = points.map(|(key, _)| Span::point(key));
-            let spans = self.spans.iter().filter(|(_, of)| *of == place).map(|(span, _)| span.clone());
-            let joined = join(points.chain(spans).collect());
+        for (place, group) in groups.into_iter().enumerate() {
+            let (joined, columns) = (join(group), self.columns_at(place));
             all.extend(joined.into_iter().map(|span| ReadSpan { span, columns: columns.clone(), since: None }));
         }
         all
@@ -316,7 +320,7 @@ mod tests {
     fn is_bounded_and_still_covers() {
         let mut reads = ReadSet::default();
         for number in 0..40_000u32 {
-            reads.add_point(&(number * 2).to_be_bytes(), &Some([number % 90].into()));
+            reads.add_point(&(number * 2).to_be_bytes(), &Some([number % 1_100].into()));
             reads.bound(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
@@ -324,7 +328,8 @@ mod tests {
         for number in 0..40_000u32 {
             let key = (number * 2).to_be_bytes();
             let covers = |read: &ReadSpan| {
-                read.span.contains(&key) && read.columns.as_ref().is_none_or(|columns| columns.contains(&(number % 90)))
+                read.span.contains(&key)
+                    && read.columns.as_ref().is_none_or(|columns| columns.contains(&(number % 1_100)))
             };
             assert!(spans.iter().any(covers));
         }

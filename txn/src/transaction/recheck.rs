@@ -46,6 +46,11 @@ impl Transaction {
         self.advance().await
     }
 
+    /// Whether a row lock was requested since `mark`.
+    pub fn has_locked_since(&self, mark: Mark) -> bool {
+        self.lock_requests > mark.locks
+    }
+
     /// Releases the lock of `key`, which is the only one requested since `mark`. Waits for the answer, since a late release
     /// would take away the next lock of that key.
     #[crate::boxed]

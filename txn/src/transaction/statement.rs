@@ -50,6 +50,13 @@ pub struct Reader<'t> {
     newest: Option<TxnId>,
 }
 
+impl Reader<'_> {
+    /// Declares that its statement only locks rows, and changes none.
+    pub fn only_locks(&mut self) {
+        self.txn.terms.is_lock_only = self.txn.has_firm_locks();
+    }
+}
+
 impl Deref for Reader<'_> {
     type Target = Transaction;
 
@@ -67,6 +74,7 @@ impl DerefMut for Reader<'_> {
 impl Drop for Reader<'_> {
     fn drop(&mut self) {
         self.txn.sees = NEWEST;
+        self.txn.terms.is_lock_only = false;
         if let Some(newest) = self.newest {
             self.txn.read_id = newest;
         }

@@ -368,7 +368,7 @@ async fn existing_row(
     let layout = store.layout;
     for (index, key) in arbiter_keys(store, clause, row) {
         let row_key = match index {
-            None => key.key,
+            None => key.key.clone(),
             Some(_) => {
                 let Some(entry) = entries_of(context, std::slice::from_ref(&key)).await?.pop().flatten() else {
                     continue;
@@ -376,8 +376,18 @@ async fn existing_row(
                 layout.index(index).row_key_of(&layout.primary.prefix, &entry)?
             }
         };
-        let found = context.txn.get(&row_key, Some((update.lock, LockWait::Wait))).await?;
-        if let Some(value) = found {
+        let mark = context.txn.mark();
+        let found = context.txn.get(&row_key, Some((update.lock, LockWait::Wait))).await;
+        // A row that has given up the key during the wait is no longer in the way.
+        if matches!(found, Err(quorate_txn::Error::RestartStatement))
+            && index.is_some()
+            && !key.is_prefix
+            && context.txn.has_firm_locks()
+            && presence::newest_values(context.txn, &[key.key]).await? == [None]
+        {
+            context.txn.unlock_since(mark).await;
+        }
+        if let Some(value) = found? {
             return Ok(Some((row_key, layout.decode(&value)?)));
         }
     }

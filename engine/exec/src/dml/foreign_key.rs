@@ -391,8 +391,8 @@ pub(super) async fn find_children(
     }
     // A child that would fail the statement may be about to go. Cascades lock their children when they change them.
     if most == 1 && txn.has_firm_locks() {
-        let children = Vec::from_iter(found.iter().flatten().map(|child| layout.primary.row_key(child)));
-        Box::pin(presence::lock_rows(txn, &children)).await?;
+        let children = Vec::from_iter(found.iter().flatten());
+        Box::pin(presence::lock_children(txn, layout, &children, &link.child_columns)).await?;
     }
     Ok(found)
 }

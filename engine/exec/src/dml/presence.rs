@@ -3,8 +3,8 @@
 //! A writer locks its row, not the row's index entries. So the statement waits for the row that an entry names, and then looks at the
 //! entry again. It starts again only if the entry has changed: it could never finish beside a row that is updated all the time.
 
-use super::TableLayout;
 use super::unique::find_keys;
+use super::{Row, TableLayout};
 use crate::keys::UniqueKey;
 use bytes::Bytes;
 use quorate_txn::{Error as TxnError, KeepLocks, LockMode, LockWait, Transaction};
@@ -15,7 +15,7 @@ fn restart_if(has_changed: bool) -> Result<()> {
 }
 
 /// The newest values of keys, which do not stay locked.
-async fn newest_values(txn: &mut Transaction, keys: &[Vec<u8>]) -> Result<Vec<Option<Bytes>>> {
+pub(super) async fn newest_values(txn: &mut Transaction, keys: &[Vec<u8>]) -> Result<Vec<Option<Bytes>>> {
     Ok(txn.lock_newest(keys, LockMode::KeyShare, KeepLocks::Nothing).await?.values)
 }
 
@@ -83,4 +83,23 @@ pub(super) async fn lock_rows_of_entries(
 ) -> Result<()> {
     let (_, is_updated) = lock_rows(txn, rows).await?;
     restart_if(is_updated && newest_values(txn, keys).await? != found)
+}
+
+/// Like [`lock_rows`], for rows that must still have their foreign key, which is at `places`.
+pub(super) async fn lock_children(
+    txn: &mut Transaction,
+    layout: &TableLayout,
+    children: &[&Row],
+    places: &[usize],
+) -> Result<()> {
+    let rows = Vec::from_iter(children.iter().map(|child| layout.primary.row_key(child)));
+    let (_, is_updated) = lock_rows(txn, &rows).await?;
+    if is_updated {
+        let values = newest_values(txn, &rows).await?;
+        for (child, value) in children.iter().zip(values) {
+            let newest = value.map(|value| layout.decode(&value)).transpose()?;
+            restart_if(newest.is_none_or(|newest| places.iter().any(|at| newest[*at] != child[*at])))?;
+        }
+    }
+    Ok(())
 }

@@ -30,7 +30,11 @@ pub struct Context<'a> {
 impl Context<'_> {
     /// The transaction as the statement's snapshot shows it.
     pub(crate) fn reader(&mut self) -> Reader<'_> {
-        self.txn.reader(self.env.snapshot)
+        let mut reader = self.txn.reader(self.env.snapshot);
+        if matches!(self.program.plan.body, quorate_planner::plan::PlanBody::Query(_)) {
+            reader.only_locks();
+        }
+        reader
     }
 
     /// Evaluates `exprs` over `row`, waiting for routines, sequences and the cluster as needed.

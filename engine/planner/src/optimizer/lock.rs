@@ -55,7 +55,7 @@ impl Planner {
             return self.build(input, conjuncts, want);
         }
         let skips = tables.iter().any(|marked| marked.lock.wait == LockWait::SkipLocked);
-        let limit = want.limit.clone().filter(|_| !skips);
+        let limit = want.limit.clone().filter(|_| !skips && !self.options.meets_own_writes);
         let mut below =
             Want { limit, expected: self.rows_read(want), skipped: 0.0, ..want.clone() }.and_exprs(&condition);
         let carried = self.carried(&tables, (&input, &conjuncts), want);

@@ -74,6 +74,8 @@ pub struct Options {
     pub seed: u32,
     /// The statement is part of a serializable transaction that may write, so a scan can abort where keys would not.
     pub may_write: bool,
+    /// The transaction may change rows before the query locks them, as beside a cursor. Such rows are left out.
+    pub meets_own_writes: bool,
 }
 
 impl Default for Options {
@@ -86,6 +88,7 @@ impl Default for Options {
             rules_off: RuleSet::default(),
             seed: 0,
             may_write: false,
+            meets_own_writes: false,
         }
     }
 }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 impl Planner {
     pub(super) fn parts(&mut self, main: Bound, changes: Vec<(usize, Bound)>) -> Result<Vec<Part>> {
+        self.options.meets_own_writes = true;
         changes.iter().for_each(|(index, _)| self.cte_queries[*index] = None);
         let (mut waiting, mut seen): (BTreeMap<usize, Bound>, _) = (changes.into_iter().collect(), BTreeSet::new());
         let (mut ordered, mut next) = (Vec::with_capacity(waiting.len() + 1), Some((None, main)));

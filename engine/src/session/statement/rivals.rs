@@ -27,6 +27,8 @@ use std::time::Duration;
 /// A barrier stalls whole tables, so short statements get many conflicts before it, and only those that have lost much time get few.
 const MANY_CONFLICTS: u32 = 10;
 const FEW_CONFLICTS: u32 = 3;
+/// The workers of an ordinary queue restart once for each job that another takes first.
+const MANY_RESTARTS: u32 = 50;
 const MUCH_TIME: Duration = Duration::from_secs(1);
 /// A barrier lasts this many times as long as the statement has been retried, so each outlasts the one before.
 const TIME_FACTOR: u32 = 3;
@@ -103,7 +105,11 @@ impl Session {
         rivals.conflicts += 1;
         // A statement that restarts within its transaction has spent its time waiting for locks, which it keeps.
         let lost = now - rivals.since;
-        let enough = if lost >= MUCH_TIME && block.txn.is_none() { FEW_CONFLICTS } else { MANY_CONFLICTS };
+        let enough = match block.txn {
+            Some(_) => MANY_RESTARTS,
+            None if lost >= MUCH_TIME => FEW_CONFLICTS,
+            None => MANY_CONFLICTS,
+        };
         let is_possible = !rivals.tables.is_empty() && self.gateway.client.version().has(Feature::NamedLocks);
         if rivals.conflicts < enough || !is_possible || planted("rivals-never-barred") {
             return Ok(false);
@@ -111,7 +117,10 @@ impl Session {
         rivals.barred_attempts += 1;
         block.start.take_if(|_| rivals.barred_attempts <= YIELDING_ATTEMPTS);
         let barrier = rivals.barrier.take().filter(|barrier| now < barrier.until());
-        let barrier = barrier.unwrap_or_else(|| Barrier::new(&self.state.keeper, MUCH_TIME + lost * TIME_FACTOR));
+        // Waits for locks say nothing about the time that an attempt needs, and the next one may be as long.
+        let most = if block.txn.is_some() { MUCH_TIME * rivals.barred_attempts } else { Duration::MAX };
+        let limit = most.min(MUCH_TIME + lost * TIME_FACTOR);
+        let barrier = barrier.unwrap_or_else(|| Barrier::new(&self.state.keeper, limit));
         let (gates, mut left) = (rivals.gates(), self.time_left());
         let closed = {
             let closing = std::pin::pin!(self.close_barrier(&barrier, &gates));

@@ -16,7 +16,7 @@ async fn locked(world: &World, range: RangeId, meta: TxnMeta, keys: &[u8]) -> Ho
     let mut grant = None;
     for key in keys {
         match world.ask(range, lock(meta, *key, LockWait::Wait, grant)).await {
-            Reply::Locked { grant: granted, .. } => grant = granted,
+            Reply::Locked { grant: granted, .. } | Reply::LockedAfter { grant: granted, .. } => grant = granted,
             other => panic!("not locked: {other:?}"),
         }
     }

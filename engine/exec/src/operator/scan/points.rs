@@ -62,10 +62,10 @@ async fn lock_first(
     rows: &mut Vec<Row>,
     context: &mut Context<'_>,
 ) -> Result<Option<usize>> {
-    // A volatile filter may take locks of its own, which the release would include.
+    // A routine in the filter may take locks of its own, after which the row cannot be released.
     let is_pure = scan.filter.as_ref().is_none_or(|filter| !filter.is_volatile() && !filter.calls_routine());
-    let Some(lock) = scan.lock.filter(|_| is_pure) else { return Ok(None) };
     let is_serializable = matches!(context.txn.isolation(), Isolation::Serializable);
+    let Some(lock) = scan.lock.filter(|_| is_pure || is_serializable) else { return Ok(None) };
     let wait = if lock.wait == LockWait::Wait && !is_serializable { LockWait::NoWait } else { lock.wait };
     let mark = context.txn.mark();
     let value = match context.reader().get_columns(key, Some((lock.mode, wait)), &layout.used).await {
@@ -79,9 +79,10 @@ async fn lock_first(
         return Ok(Some(0));
     };
     context.count_entries(1);
+    let locked = context.txn.mark();
     match take_row(scan, layout, (key, &value), context).await? {
         Some(row) => rows.push(row),
-        None if is_last_read(context) => {}
+        None if is_last_read(context) || context.txn.has_locked_since(locked) => {}
         None => context.txn.unlock_key(key, mark).await,
     }
     Ok(Some(1))
