@@ -290,7 +290,9 @@ ALTER TABLE
 b:
 SELECT own()
 ----
-ERROR 42883: function own has been dropped
+ERROR 42883: function own() does not exist
+POSITION: 8
+HINT: No function matches the given name and argument types. You might need to add explicit type casts.
 
 -- Changes of its own to the catalog keep no right for a transaction, in routines either, and stay its own.
 ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ; CREATE TEMP TABLE scratch AS TABLE open

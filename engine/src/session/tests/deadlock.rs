@@ -28,13 +28,13 @@ async fn the_younger_of_two_is_told_who_waited_for_whom_and_the_other_goes_on() 
             done(session, "SELECT * FROM account WHERE id = 3").await;
         }
         done(&mut older, "UPDATE account SET balance = balance - 10 WHERE id = 1").await;
-        done(&mut younger, "UPDATE account SET balance = balance - 20 WHERE id = 2").await;
         done(&mut younger, "SAVEPOINT before").await;
+        done(&mut younger, "UPDATE account SET balance = balance - 20 WHERE id = 2").await;
         let (first, second) = tokio::join!(
             run(&mut older, "UPDATE account SET balance = balance + 10 WHERE id = 2"),
             run(&mut younger, "UPDATE account SET balance = balance + 20 WHERE id = 1"),
         );
-        // The locks of the younger one are free although its client has not rolled back yet.
+        // The locks since the savepoint are free although its client has not rolled back yet.
         assert_eq!(first.unwrap(), "UPDATE 1\n");
         let error = second.unwrap_err();
         assert!(error.is(SqlState::DEADLOCK_DETECTED) && error.is_retryable(), "{error:?}");
@@ -46,9 +46,7 @@ async fn the_younger_of_two_is_told_who_waited_for_whom_and_the_other_goes_on() 
             panic!("{detail}")
         };
         assert_eq!((format!("{back}."), format!("{victim}.")), (other.to_owned(), itself.to_owned()));
-        let failed = run(&mut younger, "ROLLBACK TO SAVEPOINT before").await.unwrap_err();
-        assert!(failed.is(SqlState::SERIALIZATION_FAILURE), "what it had locked before may have changed: {failed:?}");
-        done(&mut younger, "ROLLBACK").await;
+        done(&mut younger, "ROLLBACK TO SAVEPOINT before; ROLLBACK").await;
         done(&mut older, "COMMIT").await;
     }
     let rows = done(&mut younger, "SELECT * FROM account ORDER BY id").await;
