@@ -6,17 +6,17 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "superseded-unasked",
         what: "an attempt on path FAST is superseded because of silence",
-        finder: Finder::Seed { workload: "bank", seed: 15, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 21, within: Some(200) },
     },
     Mutation {
         name: "token-open",
         what: "a client is told that its commit was aborted, while its gateway may try again",
-        finder: Finder::Seed { workload: "bank", seed: 78, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 81, within: Some(200) },
     },
     Mutation {
         name: "decided-without-quorum",
         what: "recovery decides without a quorum",
-        finder: Finder::Seed { workload: "index", seed: 6, within: Some(200) },
+        finder: Finder::Seed { workload: "index", seed: 8, within: Some(200) },
     },
     Mutation {
         name: "fence-ignored",

@@ -71,7 +71,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "waits-of-others-unseen",
         what: "deadlocks over several nodes are not found",
-        finder: Finder::Seed { workload: "bank", seed: 80408, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 80451, within: Some(200) },
     },
     Mutation {
         name: "late-locks",

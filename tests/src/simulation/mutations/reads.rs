@@ -26,7 +26,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "promise-forgotten",
         what: "reads leave no promise",
-        finder: Finder::Seed { workload: "list-append", seed: 10, within: Some(200) },
+        finder: Finder::Seed { workload: "list-append", seed: 11, within: Some(200) },
     },
     Mutation {
         name: "refresh-unchecked",
@@ -46,7 +46,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "latches-unseen",
         what: "reads pass writes under way",
-        finder: Finder::Seed { workload: "counter", seed: 0, within: Some(200) },
+        finder: Finder::Seed { workload: "counter", seed: 1, within: Some(200) },
     },
     Mutation {
         name: "intents-unloaded",
@@ -56,7 +56,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "deletions-unseen",
         what: "a refresh finds no rows that were deleted",
-        finder: Finder::Seed { workload: "index", seed: 6, within: Some(200) },
+        finder: Finder::Seed { workload: "index", seed: 8, within: Some(200) },
     },
     Mutation {
         name: "vacancies-unchecked",

@@ -11,7 +11,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "deferred-key-unread",
         what: "the check of a deferred key need not hold at the commit",
-        finder: Finder::Seed { workload: "deferred", seed: 122, within: None },
+        finder: Finder::Seed { workload: "deferred", seed: 176, within: None },
     },
     Mutation {
         name: "notify-skips",
@@ -31,7 +31,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "catalog-unchecked",
         what: "what was planned before a change of the catalog is committed after it",
-        finder: Finder::Seed { workload: "schema", seed: 40, within: Some(200) },
+        finder: Finder::Seed { workload: "schema", seed: 55, within: Some(200) },
     },
     Mutation {
         name: "change-awaits-nobody",
