@@ -14,7 +14,7 @@
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
 //!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
 //!                                   CheckedTopN
-//!   6         0.5.0 and later       LockRules, DefaultIsolation
+//!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, MovedTombstones, LargeValues
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -109,6 +109,14 @@ pub enum Feature {
     LockRules,
     /// The cluster's setting for the default isolation level.
     DefaultIsolation,
+    /// Reservations of large commits that name a span in place of its keys.
+    ReservedSpans,
+    /// Reads by key whose reply stops at a limit of bytes.
+    BoundedGets,
+    /// Tombstones that leave the newest versions for the history before the retention ends.
+    MovedTombstones,
+    /// Large values that are stored apart from their row.
+    LargeValues,
 }
 
 impl Feature {
@@ -145,7 +153,12 @@ impl Feature {
             | Feature::SchemaAdditions
             | Feature::Replication
             | Feature::CheckedTopN => 5,
-            Feature::LockRules | Feature::DefaultIsolation => 6,
+            Feature::LockRules
+            | Feature::DefaultIsolation
+            | Feature::ReservedSpans
+            | Feature::BoundedGets
+            | Feature::MovedTombstones
+            | Feature::LargeValues => 6,
         }
     }
 }
