@@ -3,7 +3,7 @@
 use crate::Row;
 
 /// A change of one row. Rows have one value for each column of the table; old ones are locked.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum Change {
     Insert(Row),
     Update { old: Row, new: Row },

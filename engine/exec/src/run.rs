@@ -67,6 +67,11 @@ impl Run {
         &mut self.env
     }
 
+    /// Declares that the statement, at READ COMMITTED, may no longer be able to start again as a whole.
+    pub fn retry_steps(&mut self) {
+        self.env.nesting.retries_steps = true;
+    }
+
     /// Replaces the parameters, as for the fields of each line of COPY.
     pub fn set_params(&mut self, params: Vec<Value>) {
         self.env.set_params(params);

@@ -75,3 +75,16 @@ fn the_default_level_of_the_cluster_yields_to_that_of_a_database() {
         assert_eq!(level().await, "serializable");
     });
 }
+
+#[test]
+fn a_function_waits_for_a_row_after_its_query_has_sent_others() {
+    scene("", async |_, mut caller, mut writer| {
+        let function =
+            "CREATE FUNCTION add(key int) RETURNS void LANGUAGE sql AS 'UPDATE t SET n = n + 1 WHERE id = key'";
+        caller.run(function).await;
+        let calls = "BEGIN ISOLATION LEVEL READ COMMITTED;
+            SELECT CASE WHEN g = 3000 THEN add(1) END FROM generate_series(1, 3000) g; COMMIT";
+        assert_eq!(super::beside(&mut caller, calls, &mut writer, ["SELECT add(1)", "SELECT 1"]).await, ["", ""]);
+        assert_eq!(caller.number("SELECT n FROM t").await, 2);
+    });
+}

@@ -14,7 +14,7 @@
 //! Invariant: a rollback reuses positions, so a snapshot that was taken after its mark is not used again.
 
 use super::handle::Transaction;
-use super::options::Isolation;
+use super::options::{Isolation, Mark};
 use super::overlay::NEWEST;
 use crate::TxnId;
 use crate::error::{Error, Result};
@@ -143,6 +143,19 @@ impl Transaction {
         let reading = self.client.oracle().read_id().await?;
         self.newer_catalog = reading.catalog_id;
         self.move_read_id(reading.read_id).await
+    }
+
+    /// A mark inside a statement at READ COMMITTED. A rollback to it also drops the later reads that had to stay valid.
+    ///
+    /// # Errors
+    /// [`Error::Retry`] if an earlier one of those reads is no longer valid.
+    #[crate::boxed]
+    pub async fn begin_step(&mut self) -> Result<Mark> {
+        self.fix_start().await?;
+        let locks_at_read_id = self.locks_at_read_id;
+        self.move_read_id(self.read_id).await?;
+        self.locks_at_read_id = locks_at_read_id;
+        Ok(self.mark())
     }
 
     /// Whether S has moved over a change of the catalog that the running statements were not planned with.

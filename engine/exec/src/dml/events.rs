@@ -260,6 +260,9 @@ pub(super) async fn all_hold(txn: &mut Transaction, env: &mut Env, checks: &[&Ch
 
 /// Fails if a constraint is violated at one of the keys. Constraints are checked in the order of their first checks.
 pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&Check]) -> Result<()> {
+    if env.nesting.retries_steps {
+        return super::copy_steps::verify(txn, env, checks).await;
+    }
     let (mut places, mut groups) = (BTreeMap::new(), Vec::<Vec<&Check>>::new());
     for check in checks {
         let place = *places.entry(check.constraint).or_insert(groups.len());

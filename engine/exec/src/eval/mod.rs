@@ -15,6 +15,7 @@
 //!   operands.rs          memory of intermediate values
 //!   authority.rs         the role that code runs as
 //!   nesting.rs           state shared with called routines
+//!   savepoint.rs         undoing a part of a statement
 //!   in_use.rs            definitions that a called routine must not change
 //!   notice.rs            notices and warnings
 //!   profile.rs           EXPLAIN ANALYZE
@@ -34,6 +35,7 @@ mod notice;
 pub(super) mod operands;
 mod operator_kernel;
 pub(super) mod profile;
+pub(super) mod savepoint;
 
 pub(crate) use authority::as_table_owner;
 pub use authority::{AsOwner, Authority, HasEnv, as_owner};
@@ -198,7 +200,11 @@ impl Env {
         }
         let root = self.look(root, row)?;
         let steps = steps.into_iter().rev().map(|step| self.eval(step, row)).collect::<Result<Vec<Value>>>()?;
-        if let Value::Jsonb(json) = &*root { json::get_each(json, &steps, as_text) } else { Ok(Value::Null) }
+        match &*root {
+            Value::Jsonb(json) => json::get_each(json, &steps, as_text),
+            Value::Json(unparsed) => quorate_function::jsonb_text::get_each(unparsed, &steps, as_text),
+            _ => Ok(Value::Null),
+        }
     }
 
     /// AND and OR: `decides` is the value that settles the result.

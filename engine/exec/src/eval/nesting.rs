@@ -53,6 +53,8 @@ pub struct Nesting {
     pub depth: u32,
     /// Whether evaluation cannot wait here, and so has no transaction.
     pub is_detached: bool,
+    /// Whether the outermost statement cannot start again, so that a step which meets a newer row is repeated alone.
+    pub(crate) retries_steps: bool,
     pub authority: Authority,
     /// The authority and role of its statement, while a step of that runs as an owner.
     pub(crate) issuer: Option<(Authority, Arc<Actor>)>,
@@ -147,9 +149,10 @@ impl Env {
     pub(crate) fn inner(&self, params: Vec<Value>) -> Env {
         let mut inner =
             Env::new(params, self.types.clone(), self.statement_time, self.facts.clone(), self.settings.clone());
-        let Nesting { triggers, depth, is_detached, authority, .. } = self.nesting;
+        let Nesting { triggers, depth, is_detached, retries_steps, authority, .. } = self.nesting;
         let skips_execute = self.nesting.skips_execute.clone();
-        inner.nesting = Nesting { triggers, depth, is_detached, authority, skips_execute, ..Nesting::default() };
+        inner.nesting =
+            Nesting { triggers, depth, is_detached, retries_steps, authority, skips_execute, ..Nesting::default() };
         inner.snapshot = self.snapshot;
         inner
     }

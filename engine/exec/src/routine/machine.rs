@@ -6,17 +6,15 @@ use super::invocation::Host;
 use super::loops::Loop;
 use super::query::Looped;
 use super::variables::Variables;
-use crate::eval::nesting::{self, Checkpoint};
-use crate::eval::{Env, Facts};
+use crate::eval::Env;
+use crate::eval::savepoint::SavedEnv;
 use crate::memory::MemoryCharge;
-use crate::settings::Settings;
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::routine::{Language, TRIGGER};
-use quorate_planner::catalog::{CatalogView, SchemaId};
 use quorate_planner::parser::plpgsql::{Op, Step, Target};
 use quorate_txn::Mark;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Type, TypeContext, Value, interrupt};
+use quorate_types::{Type, Value, interrupt};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -52,9 +50,7 @@ pub(super) struct Savepoint {
     step: usize,
     mark: Option<Mark>,
     claims: u64,
-    checkpoint: Checkpoint,
-    env: (Arc<Facts>, Arc<Settings>, TypeContext),
-    changed: (Option<Arc<Settings>>, Option<Arc<CatalogView>>, Option<SchemaId>),
+    saved: SavedEnv,
 }
 
 impl Frame {
@@ -270,14 +266,11 @@ impl Machine<'_, '_> {
 
     fn savepoint(&mut self, step: usize) -> Box<Savepoint> {
         let env = &mut *self.env;
-        let nested = &env.effects.get_mut().nested;
         Box::new(Savepoint {
             step,
             mark: self.host.txn.as_ref().map(|txn| txn.mark()),
             claims: env.facts.state.keeper.mark(),
-            checkpoint: Checkpoint::of(&env.facts),
-            env: (env.facts.clone(), env.settings.clone(), env.types.clone()),
-            changed: (nested.settings.clone(), nested.catalog.clone(), nested.temporary),
+            saved: SavedEnv::of(env),
         })
     }
 
@@ -306,19 +299,12 @@ impl Machine<'_, '_> {
 
     pub(super) async fn roll_back(&mut self, savepoint: Savepoint) -> Result<()> {
         let env = &mut *self.env;
-        (env.facts, env.settings, env.types) = savepoint.env;
-        savepoint.checkpoint.restore(&env.facts);
-        let effects = env.effects.get_mut();
-        (effects.nested.settings, effects.nested.catalog, effects.nested.temporary) = savepoint.changed;
-        (effects.settings, effects.wanted_call, effects.wanted_sequence) = (None, None, None);
-        effects.forget_answers();
-        env.shared.get_mut().clear();
         if let (Some(txn), Some(mark)) = (&mut self.host.txn, savepoint.mark) {
             env.facts.state.keeper.give_up_since(savepoint.claims);
             txn.rollback_to(mark);
             txn.unlock_since(mark).await;
         }
-        nesting::follow(env)
+        savepoint.saved.restore(env)
     }
 }
 

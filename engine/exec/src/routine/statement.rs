@@ -7,6 +7,7 @@ use crate::catalog::store::descriptor_key;
 use crate::catalog::{closed_table, gates, lock_tables, relied_ids, relied_spans};
 use crate::ddl::{DdlContext, run_ddl};
 use crate::dml::Deferred;
+use crate::eval::savepoint::StepRetry;
 use crate::eval::{Calls, Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
@@ -240,6 +241,11 @@ pub(super) async fn run(
     params: Vec<Value>,
     most: usize,
 ) -> Result<Done> {
+    if env.nesting.retries_steps
+        && let Some(txn) = host.txn.as_deref_mut()
+    {
+        return run_as_step((txn, host.client), env, planned, params, most).await;
+    }
     let mut done =
         Done { rows: Vec::new(), count: 0, locked: None, memory: env.facts.memory.reserve("the rows of a routine") };
     let compiled = match &planned.work {
@@ -283,6 +289,24 @@ pub(super) async fn run(
         done.locked = LockedRows::of(&compiled.keys, &run).map(Box::new);
     }
     nesting::follow(env).map(|()| done)
+}
+
+/// Like [`run`], and repeats the statement if it meets a newer row.
+#[crate::boxed]
+async fn run_as_step(
+    (txn, client): (&mut Transaction, &Client),
+    env: &mut Env,
+    planned: &Planned,
+    params: Vec<Value>,
+    most: usize,
+) -> Result<Done> {
+    let mut retry = StepRetry::begin(txn, env).await?;
+    loop {
+        let done = run(&mut Host { txn: Some(&mut *txn), client }, env, planned, params.clone(), most).await;
+        if !retry.goes_again(txn, env, done.as_ref().err()).await? {
+            return done;
+        }
+    }
 }
 
 /// Whether a table of a stable function's plan has been altered since its snapshot, which lacks the entries of new indexes.

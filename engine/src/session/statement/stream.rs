@@ -48,10 +48,13 @@ impl Session {
 
     /// At READ COMMITTED a query restarts if it has to lock a row that others have changed, which is impossible once
     /// its client has seen rows. So it takes its locks first, as far as the rows fit in memory. Returns whether it
-    /// reached its end.
+    /// reached its end. From here on, the statements of its routines restart alone.
     #[crate::boxed]
     pub(super) async fn lock_ahead(&mut self, run: &mut Run, rows: &mut Vec<Row>) -> Result<bool, Error> {
         let begins_anew = self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted);
+        if begins_anew {
+            run.retry_steps();
+        }
         if !begins_anew || run.program().lock().is_none() || run.program().takes_free_rows() {
             return Ok(false);
         }

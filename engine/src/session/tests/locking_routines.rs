@@ -65,3 +65,35 @@ async fn a_routine_finds_the_table_that_the_holder_has_made() {
     assert_eq!(answered, "total\n7\nSELECT 1\n");
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn copy_at_read_committed_goes_on_beside_newer_rows() {
+    let node = node().await;
+    let mut loader = connect(node.gateway(), "postgres").await.unwrap();
+    let mut other = connect(node.gateway(), "postgres").await.unwrap();
+    let schema = "CREATE TABLE parent (id int PRIMARY KEY, children int);
+        CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent, name text);
+        CREATE UNIQUE INDEX ON child (lower(name));
+        CREATE FUNCTION tally() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+            UPDATE parent SET children = children + 1 WHERE id = NEW.parent; RETURN NEW;
+        END $$;
+        INSERT INTO parent VALUES (1, 0); INSERT INTO child VALUES (1, 1, 'a')";
+    run_all(&mut loader, &[schema, "SET default_transaction_isolation = 'read committed'"]).await;
+    let trigger = "CREATE TRIGGER tally BEFORE INSERT ON child FOR EACH ROW EXECUTE FUNCTION tally()";
+    for (before, meanwhile, line) in [
+        ("SELECT", "DELETE FROM child", "1,1,a"),
+        ("SELECT", "UPDATE child SET name = 'b'", "2,1,A"),
+        ("SELECT", "INSERT INTO parent VALUES (2, 0)", "3,2,c"),
+        (trigger, "UPDATE parent SET children = 10", "4,1,d"),
+    ] {
+        run_all(&mut loader, &[before]).await;
+        let mut out = super::Lines::default();
+        let mut copy = loader.simple("COPY child FROM STDIN CSV", &mut out).await.unwrap().unwrap();
+        run_all(&mut other, &[meanwhile]).await;
+        loader.copy_data(&mut copy, line.as_bytes()).await.unwrap();
+        loader.copy_done(copy, &mut out).await.expect(meanwhile);
+    }
+    let found = answer(&mut other, "SELECT array[count(*), (SELECT sum(children) FROM parent)] FROM child").await;
+    assert!(found.contains("{4,21}"), "{found}");
+    node.shutdown().await.unwrap();
+}
