@@ -149,3 +149,30 @@ fn an_insert_does_not_wait_for_a_row_that_is_only_locked() {
         assert_eq!(inserter.code(enqueue).await, "55P03");
     });
 }
+
+#[test]
+fn an_interval_that_an_insert_has_skipped_does_not_stay_locked() {
+    scene("", async |_, mut inserter, mut writer| {
+        writer.run("CREATE TABLE stay (nights int4range, EXCLUDE USING gist (nights WITH &&))").await;
+        writer.run(BY_DEFAULT).await;
+        let insert = format!("{READ_COMMITTED}; INSERT INTO stay VALUES ('[1,9)'), ('[20,29)') ON CONFLICT DO NOTHING");
+        let first = "INSERT INTO stay VALUES ('[1,3)')";
+        assert_eq!(beside(&mut inserter, &insert, &mut writer, [first, "SELECT 1"]).await, ["", ""]);
+        for (nights, code) in [("[2,4)", "23P01"), ("[5,7)", ""), ("[21,22)", "55P03")] {
+            assert_eq!(writer.code(&format!("INSERT INTO stay VALUES ('{nights}')")).await, code, "{nights}");
+        }
+    });
+}
+
+#[test]
+fn a_row_that_was_deleted_during_a_wait_does_not_stay_locked() {
+    scene("", async |_, mut waiter, mut deleter| {
+        deleter.run(BY_DEFAULT).await;
+        for change in ["DELETE FROM t WHERE id = 1", "UPDATE t SET n = 1 WHERE n = 0", "SELECT FROM t FOR UPDATE"] {
+            let wait = format!("{READ_COMMITTED}; {change}");
+            assert_eq!(beside(&mut waiter, &wait, &mut deleter, ["DELETE FROM t", "SELECT 1"]).await, ["", ""]);
+            assert_eq!(deleter.code("INSERT INTO t VALUES (1, 0)").await, "", "{change}");
+            waiter.run("COMMIT").await;
+        }
+    });
+}

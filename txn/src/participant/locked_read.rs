@@ -18,9 +18,9 @@ use super::service::{Halt, Participant};
 use super::state::State;
 use super::wait::Waiting;
 use crate::TxnId;
-use crate::api::{Blob, KeepLocks, LockWait, Read, ReadResult, Reply, TxnMeta};
+use crate::api::{Blob, KeepLocks, LockClass, LockWait, Read, ReadResult, Reply, TxnMeta};
 use crate::lock::{Grant, LockSpec, is_of_table};
-use crate::mvcc::{self, Unresolved, Version};
+use crate::mvcc::{self, Unresolved, Version, Versions};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -101,8 +101,9 @@ impl Participant {
                 let newest = (since > meta.read_id).then_some(since);
                 let drawn = if locker.waited { self.drawn_ahead(at) } else { None };
                 if terms.keep == KeepLocks::Absent {
-                    let taken = reads.iter().zip(&results).filter_map(|pair| match pair {
-                        (Read::Get { key }, ReadResult::Value(Some(_))) => Some(key.as_slice()),
+                    // A key for which the reply has no room is locked again by the request that asks for it next.
+                    let taken = reads.iter().enumerate().filter_map(|(at, read)| match (read, results.get(at)) {
+                        (Read::Get { key }, Some(ReadResult::Value(Some(_))) | None) => Some(key.as_slice()),
                         _ => None,
                     });
                     locker.release(&mut self.state.lock(), &Vec::from_iter(taken));
@@ -130,7 +131,8 @@ impl Participant {
         if self.state.lock().intents.blocks_span(span, NEWEST, [meta.attempt; 2]).nth(MANY_INTENTS).is_none() {
             return Ok(None);
         }
-        let mut found = self.evaluate_reads(reads, NEWEST, None).map_err(|error| self.failed(error))?;
+        let versions = Versions::new(self.engine.as_ref(), None);
+        let mut found = self.evaluate_reads(reads, NEWEST, versions).map_err(|error| self.failed(error))?;
         let Some(ReadResult::Pairs { resume: Some(rest), .. }) = found.results.pop() else { return Ok(None) };
         let (start, end) = if reverse { (&rest.end, &span.end) } else { (&span.start, &rest.start) };
         Ok(Some((Read::Scan { span: Span::new(start.clone(), end.clone()), limit, reverse }, rest)))
@@ -192,24 +194,67 @@ impl Participant {
         for _ in 0..MAX_ROUNDS {
             self.may_promise(view, at).await?;
             let unresolved = self.admit_newest(view, locker, at).await?;
-            let read = self.evaluate_reads(locker.reads, NEWEST, unresolved.as_deref());
+            // A later deletion changes the result as a later row does, so it must raise the ID too.
+            let promised = if planted("lock-skips-deletions") { NEWEST } else { at };
+            let versions = Versions::new(self.engine.as_ref(), unresolved.as_deref()).with_deletions_after(promised);
+            let read = self.evaluate_reads(locker.reads, NEWEST, versions);
             let mut read = read.map_err(|error| self.failed(error))?;
             self.still_whole(locker.meta.read_id)?;
             self.current(view.descriptor.generation)?;
             if read.greatest <= at {
-                // The holder of a skipped key may still commit at or below `at`, and fill the vacancy.
-                read.vacant.retain(|vacancy| !locker.skipped.iter().any(|key| vacancy.span.contains(key)));
-                self.note_vacant(read.vacant, at);
                 if read.shown > locker.meta.read_id && !locker.skipped.is_empty() {
                     // A skipped row may bear the ID of a large commit that is not decided.
-                    let kept = self.evaluate_reads(&locker.kept(&read.results), NEWEST, unresolved.as_deref());
-                    read.shown = read.shown.min(kept.map_err(|error| self.failed(error))?.greatest);
+                    let reads = locker.kept(&read.results);
+                    let kept = self.evaluate_reads(&reads, NEWEST, versions);
+                    let kept = kept.map_err(|error| self.failed(error))?;
+                    if kept.results.len() == reads.len() {
+                        read.shown = read.shown.min(kept.greatest);
+                    }
+                }
+                if at > locker.meta.read_id && locker.lock.terms.class == LockClass::Firm {
+                    self.release_deleted(locker, &read.results, versions)?;
                 }
                 return Ok(Newest { results: read.results, at, shown: read.shown });
             }
             at = read.greatest;
         }
         Err(Box::new(Reply::NotReady))
+    }
+
+    /// Releases the rows that were deleted since S. The statement starts again without them, and their locks would stop the next
+    /// inserters of these keys.
+    fn release_deleted(
+        &self,
+        locker: &mut Locker<'_>,
+        results: &[ReadResult],
+        versions: Versions<'_>,
+    ) -> Result<(), Halt> {
+        if locker.lock.terms.keep != KeepLocks::All {
+            return Ok(());
+        }
+        let versions = versions.with_deletions_after(locker.meta.read_id);
+        let mut gone = locker.locked.clone();
+        for (read, result) in locker.reads.iter().zip(results) {
+            match (read, result) {
+                // The guard of a constraint has no value either, but no tombstone.
+                (Read::Get { key }, ReadResult::Value(None)) => {
+                    let alone = self.evaluate_reads(std::slice::from_ref(read), NEWEST, versions);
+                    if alone.map_err(|error| self.failed(error))?.greatest > locker.meta.read_id {
+                        gone.insert(key.clone());
+                    }
+                }
+                (_, ReadResult::Pairs { pairs, .. }) => {
+                    for (key, _) in pairs {
+                        gone.remove(&**key);
+                    }
+                }
+                _ => {}
+            }
+        }
+        gone.retain(|key| is_of_table(key));
+        locker.locked.retain(|key| !gone.contains(key));
+        locker.release(&mut self.state.lock(), &Vec::from_iter(gone.iter().map(Vec::as_slice)));
+        Ok(())
     }
 
     async fn admit_newest(

@@ -371,14 +371,25 @@ impl<'l> Exclusion<'l> {
     /// For ON CONFLICT: the positions of the unwritten entries that clash with a stored one.
     pub(super) async fn taken(&self, txn: &mut Transaction, entries: &[Entry]) -> Result<BTreeSet<usize>> {
         let (mark, mut reading) = (txn.mark(), Reading::of_writer(txn));
-        self.lock(txn, entries.iter()).await?;
         // The rows that are written get their own check. At READ COMMITTED, the skipped ones depend on nothing.
         reading.looks_only |= txn.has_firm_locks();
-        let taken = self.search(txn, entries, (Rivals::All, reading), true).await?;
-        if taken.len() == entries.len() && txn.has_firm_locks() {
-            txn.unlock_since(mark).await;
+        let mut taken = BTreeSet::new();
+        while taken.len() < entries.len() {
+            let places = Vec::from_iter((0..entries.len()).filter(|at| !taken.contains(at)));
+            let rest = Vec::from_iter(places.iter().map(|at| entries[*at].clone()));
+            self.lock(txn, rest.iter()).await?;
+            let found = self.search(txn, &rest, (Rivals::All, reading), true).await;
+            // Skipped rows must not stay locked, also after a restart. The others are locked and checked again.
+            let unlocks = txn.has_firm_locks() && !found.as_ref().is_ok_and(BTreeMap::is_empty);
+            if unlocks {
+                txn.unlock_since(mark).await;
+            }
+            taken.extend(found?.into_keys().map(|at| places[at]));
+            if !unlocks {
+                break;
+            }
         }
-        Ok(taken.into_keys().collect())
+        Ok(taken)
     }
 
     /// Whether an entry clashes with one of those that are about to be written.

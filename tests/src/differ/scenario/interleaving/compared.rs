@@ -13,7 +13,6 @@ use crate::differ::scenario::explained::DEADLOCK;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-const WAITS_FOR_INSERTER: &str = "a statement that asks for a row by its key waits for the transaction that inserts it";
 const WAITS_FOR_LOCKER: &str =
     "a statement whose key is taken waits for one that has locked that row for a change which it did not make";
 
@@ -33,6 +32,8 @@ struct Player<'a> {
     waiter: Option<usize>,
     /// The steps of each session's current transaction.
     transactions: [Vec<&'a Step>; SESSIONS],
+    /// Whether PostgreSQL has got one of those steps late.
+    has_restarted: [bool; SESSIONS],
 }
 
 pub(super) async fn play(
@@ -41,8 +42,8 @@ pub(super) async fn play(
     restarts: &Restarts,
     outcome: &mut Outcome,
 ) -> Result<(), Stop> {
-    let (waiter, transactions) = Default::default();
-    let mut player = Player { postgres, quorate, steps, restarts, outcome, waiter, transactions };
+    let (waiter, transactions, has_restarted) = Default::default();
+    let mut player = Player { postgres, quorate, steps, restarts, outcome, waiter, transactions, has_restarted };
     for (at, step) in steps.iter().enumerate() {
         let are_locks_known = player.waiter.is_none_or(|waiter| steps[waiter].note("one lock").is_some());
         if player.quorate.accepts(step) && (are_locks_known || step.releases_locks()) {
@@ -71,6 +72,7 @@ impl Player<'_> {
         self.outcome.add_step(step);
         if !self.quorate.is_in_transaction(step.session) {
             self.transactions[step.session].clear();
+            self.has_restarted[step.session] = false;
         }
         self.transactions[step.session].push(step);
         if let Some(waiter) = self.waiter
@@ -85,6 +87,7 @@ impl Player<'_> {
         futures::try_join!(self.postgres.play(step), self.quorate.play(step))?;
         if let Some(waiter) = self.waiter.filter(|waiter| self.restarts.get(waiter) == Some(&at)) {
             self.outcome.restarts += 1;
+            self.has_restarted[steps[waiter].session] = true;
             self.postgres.play(&steps[waiter]).await?;
         }
         Ok(())
@@ -109,6 +112,7 @@ impl Player<'_> {
             return Err(Stop::Explained(reason));
         }
         let (expected, actual) = (&expected[session], &actual[session]);
+        self.outcome.meets_restarted = self.meets_restarted(session, actual);
         Err(Stop::Differs {
             outline: format!("{}: {} / {}", self.outcome.verb(session), expected.outline(), actual.outline()),
             details: format!("-- session {}\n-- expected: {expected}\n-- Quorate:  {actual}\n", session + 1),
@@ -124,12 +128,6 @@ impl Player<'_> {
             _ => actual[session].waits() || actual[session].state() == Some("55P03"),
         };
         let (step, expected) = (self.transactions[session].last().filter(|_| has_waited)?, &expected[session]);
-        let finds_nothing = expected.has_no_rows() || expected.state() == Some("23503");
-        if finds_nothing
-            && step.note("asks ").is_some_and(|row| self.beside(session).any(|step| step.note("adds ") == Some(row)))
-        {
-            return Some(WAITS_FOR_INSERTER);
-        }
         let is_taken = expected.state() == Some("23505") || expected.has_no_rows() && step.sql.contains("DO NOTHING");
         let may_write =
             |step: &Step| ["INSERT", "UPDATE", "DELETE", "MERGE"].iter().any(|verb| step.sql.starts_with(verb));
@@ -138,6 +136,15 @@ impl Player<'_> {
             step.note("meets ").filter(|_| is_taken && self.beside(session).any(may_write))?
         );
         (self.postgres.observer.ask(&probe).await.state() == Some("55P03")).then_some(WAITS_FOR_LOCKER)
+    }
+
+    /// Whether a session's statement may have met a lock of a transaction with a restart.
+    fn meets_restarted(&self, session: usize, actual: &Progress) -> bool {
+        let skips = self.transactions[session].last().is_some_and(|step| step.sql.contains("SKIP LOCKED"));
+        let gives_up = skips || actual.state() == Some("55P03");
+        let mut others = (0..SESSIONS).filter(|other| *other != session && self.has_restarted[*other]);
+        others
+            .any(|other| self.quorate.is_in_transaction(other) && (gives_up || self.quorate.waits_for(session, other)))
     }
 
     /// The steps of the open transactions of the other sessions.

@@ -31,6 +31,8 @@ pub(super) struct Outcome {
     pub wakeups: Vec<(usize, usize)>,
     /// The number of statements that PostgreSQL got only after their wait.
     pub restarts: u64,
+    /// The story has stopped at a lock of a transaction with such a statement.
+    pub meets_restarted: bool,
     pub stop: Option<Stop>,
 }
 

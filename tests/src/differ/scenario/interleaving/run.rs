@@ -12,6 +12,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 const RESTART: &str = "PostgreSQL answers as Quorate does if the statement starts again after its wait";
+const RECHECKED_ROW: &str =
+    "after a restart with other rows, the row that was waited for stays locked, as after PostgreSQL's recheck";
 
 /// Number of stories that share their tables. Old versions of the rows slow them down.
 const STORIES_PER_DATABASE: usize = 200;
@@ -109,6 +111,10 @@ async fn play_with_restarts(sides: &mut [Side; 2], story: &Story) -> Result<Outc
             untried.clone_from(&outcome.wakeups);
             (best, restarts) = (outcome, more);
         }
+    }
+    // PostgreSQL lacks that lock only because it got the statement late.
+    if best.meets_restarted {
+        best.stop = Some(Stop::Explained(RECHECKED_ROW));
     }
     Ok(best)
 }
