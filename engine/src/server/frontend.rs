@@ -200,10 +200,9 @@ impl<'a> Reader<'a> {
     }
 
     fn string(&mut self) -> Result<&'a str> {
-        let end = self.0.iter().position(|byte| *byte == 0);
-        let end = end.ok_or_else(|| violation("invalid string in message"))?;
-        let bytes = self.take(end)?;
-        self.take(1)?;
+        let string = std::ffi::CStr::from_bytes_until_nul(self.0);
+        let bytes = string.map_err(|_| violation("invalid string in message"))?.to_bytes();
+        self.0 = &self.0[bytes.len() + 1..];
         utf8(bytes)
     }
 
