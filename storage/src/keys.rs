@@ -19,6 +19,7 @@
 //!  History    escape(key) 00 01 | !ID (8, BE)         older versions, newest first
 //!  Lock       key                                     the intent on the key, at most one
 //!  Record     escape(part_key) 00 01 | attempt (32)   participant records and attempt markers
+//!  Values     escape(key) 00 01 | reference (16)      large values, to which versions of the key refer
 //!  Local      range id (8, BE) | suffix               this replica's own state; never part of an image's spans
 //! ```
 //! `escape` writes 00 as 00 ff, so that `escape(k) 00 01` sorts as `k` does and no key is a prefix of another.
@@ -56,14 +57,19 @@ pub enum Keyspace {
     Record,
     /// Per-replica state: descriptor, applied index, floors.
     Local,
+    /// Large values ([`crate::large_value`]). Empty before `Feature::LargeValues`.
+    Values,
 }
 
 impl Keyspace {
     /// All keyspaces, in the order in which images carry them.
-    pub const ALL: [Keyspace; 5] =
-        [Keyspace::Data, Keyspace::History, Keyspace::Lock, Keyspace::Record, Keyspace::Local];
+    pub const ALL: [Keyspace; 6] =
+        [Keyspace::Data, Keyspace::History, Keyspace::Lock, Keyspace::Record, Keyspace::Local, Keyspace::Values];
     /// The keyspaces that belong to a range by key.
-    pub const BY_KEY: [Keyspace; 4] = [Keyspace::Data, Keyspace::History, Keyspace::Lock, Keyspace::Record];
+    pub const BY_KEY: [Keyspace; 5] =
+        [Keyspace::Data, Keyspace::History, Keyspace::Lock, Keyspace::Record, Keyspace::Values];
+    /// The keyspaces that hold the content of rows, present and past.
+    pub const OF_ROWS: [Keyspace; 3] = [Keyspace::Data, Keyspace::History, Keyspace::Values];
 
     /// Stable name on disk.
     pub fn name(self) -> &'static str {
@@ -73,6 +79,7 @@ impl Keyspace {
             Keyspace::Lock => "lock",
             Keyspace::Record => "record",
             Keyspace::Local => "local",
+            Keyspace::Values => "values",
         }
     }
 }
@@ -142,7 +149,9 @@ impl Span {
     pub fn in_keyspace(&self, keyspace: Keyspace) -> Span {
         match keyspace {
             Keyspace::Data | Keyspace::Lock | Keyspace::Local => self.clone(),
-            Keyspace::History | Keyspace::Record => Span::new(escape(&self.start), escape(&self.end)),
+            Keyspace::History | Keyspace::Record | Keyspace::Values => {
+                Span::new(escape(&self.start), escape(&self.end))
+            }
         }
     }
 }

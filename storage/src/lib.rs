@@ -29,6 +29,7 @@ mod histogram;
 mod ids;
 mod kept;
 pub mod keys;
+pub mod large_value;
 pub mod log;
 pub mod mutation;
 pub mod range;

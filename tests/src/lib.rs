@@ -4,6 +4,7 @@
 //!   tests/tidy.rs       the rules of the house: arrows between modules, heads, banned words
 //!   tests/golden.rs     the scripts of sql/, on Quorate and on PostgreSQL
 //!     golden            reads, runs and compares them; `postgres` starts the server, and `wire` is the client
+//!   tests/loads.rs      loads, index builds and restores with little memory
 //!   tests/bank.rs       nodes in one process, real time: a bank under crashes and restarts
 //!   models/             a crate of its own: the commit protocol, every state of it
 //!   tests/simulated/    the whole cluster in one thread under virtual time, from seeds
@@ -44,3 +45,6 @@ pub struct Embedding;
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/changes.md")]
 pub struct Changes;
+
+/// Makes a cluster store even short strings apart from their rows, which must change no answer.
+const ALL_VALUES_LARGE: &str = "SELECT quorate.set_cluster_setting('inline_row_size', '0')";

@@ -3,6 +3,7 @@
 //! ```text
 //!   cargo test --workspace --test golden windows                    the scripts with this in their name
 //!   UPDATE_GOLDEN=1 cargo test --workspace --test golden windows    writes the answers into them
+//!   LARGE_VALUES=1 cargo test --workspace --test golden             stores all strings apart from their rows
 //! ```
 
 use libtest_mimic::{Arguments, Trial};

@@ -13,7 +13,7 @@ mod locks;
 mod merge;
 pub use blob::Blob;
 pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
-pub use locks::{Extent, Holding, KeepLocks, LockClass, LockTerms};
+pub use locks::{Extent, Holding, KeepLocks, LockClass, LockTerms, ReservedSpan};
 pub use merge::{MergeOffer, MergeProposal};
 pub use quorate_base::{LockMode, LockWait};
 
@@ -22,6 +22,7 @@ use crate::oracle::CommitIds;
 use crate::{Attempt, Ballot, ReadSpan, StartId, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::ARBITER_PREFIX;
+use quorate_storage::large_value::Reference;
 use quorate_storage::range::NewVersions;
 use quorate_storage::sorted::Block;
 use quorate_storage::store::Siblings;
@@ -247,6 +248,11 @@ pub enum Request {
         order: u32,
         held: Option<Grant>,
     },
+    /// A [`Request::Reserve`] of a whole span. Known since `Feature::ReservedSpans`.
+    ReserveSpan(Prepare, ReservedSpan),
+    /// Large values of rows that were read at this ID, each with its row's key. [`Reply::Rows`] has the first of them, until it is
+    /// full. Known since `Feature::LargeValues`.
+    LargeValues(TxnId, Vec<(Vec<u8>, Reference)>),
 }
 
 /// Names a participant record: the smallest key of the attempt in the range when it was prepared, and the attempt.
@@ -364,9 +370,9 @@ impl Base {
 /// The answer to a [`RangeRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Reply {
-    /// Answers to a [`Request::Read`], one per read.
+    /// Answers to a [`Request::Read`].
     Rows {
-        /// One result per read.
+        /// One result per read. Since `Feature::BoundedGets`, they end before the first get for which the reply has no room.
         results: Vec<ReadResult>,
         /// For a locking read: `Some(n)` if the results show the state at `n > read_id` instead of at `read_id`. The
         /// gateway then refreshes its earlier reads to a new S >= n. If that S is above n, it repeats this read.
@@ -457,7 +463,7 @@ pub enum Reply {
     // From here on: known since `Feature::LockGrants`.
     /// Answers to a [`Request::Lock`]: as [`Reply::Rows`].
     Locked {
-        /// One result per read.
+        /// As in [`Reply::Rows`].
         results: Vec<ReadResult>,
         /// As in [`Reply::Rows`].
         newest: Option<TxnId>,

@@ -34,6 +34,15 @@ const PARENT: u32 = u32::MAX - 1;
 /// Begins the list of [`ImpliedLock::Guard`]; the extent follows.
 const GUARD: u32 = u32::MAX - 2;
 
+/// A list may end with some of its columns again, with this bit set. The read depends on them, but needs none of their large values.
+/// To [`Compare`], these are columns that no row has.
+pub const CARRIED: u32 = 1 << 31;
+
+/// Whether a read of `columns` needs the large values of a column.
+pub fn needs_column(columns: &Columns, column: u32) -> bool {
+    columns.as_deref().is_none_or(|used| used.contains(&column) && !used.contains(&(column | CARRIED)))
+}
+
 /// The lock that a constraint takes at READ COMMITTED. At other levels a read of the key's existence stands for it, and is invalid
 /// while another transaction holds a firm lock that conflicts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

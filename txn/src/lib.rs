@@ -52,7 +52,7 @@ use quorate_derive::boxed;
 
 pub use api::{Extent, KeepLocks, LockMode, LockWait};
 pub use bulletin::Listener;
-pub use columns::{Columns, DEFINITION, ImpliedLock, LOCKED, ReadSpan, WRITTEN};
+pub use columns::{CARRIED, Columns, DEFINITION, ImpliedLock, LOCKED, ReadSpan, WRITTEN, needs_column};
 pub use error::{Error, RetryReason};
 pub use ids::{Attempt, Ballot, StartId, TxnId};
 pub use quorate_base::Compare;

@@ -18,6 +18,8 @@ pub trait Reduce: Send + Sync {
 
 /// The reduction of one piece. Its output depends only on the program and the pairs.
 pub trait Reduction: Send {
+    /// Whether a large value of this column must be attached to its row.
+    fn needs(&self, column: u32) -> bool;
     /// Takes the next pair in key order; `None` declines the piece.
     fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()>;
 

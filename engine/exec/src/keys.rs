@@ -22,10 +22,10 @@ use quorate_planner::plan::{Bound, Expr, IndexSpan, Scan};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
-use quorate_txn::Columns;
+use quorate_txn::{Columns, needs_column};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::{self, TableKey};
-use quorate_types::{Collation, Type, Value};
+use quorate_types::{Collation, Json, Type, Value};
 use std::borrow::Cow;
 
 /// One column of a key.
@@ -82,6 +82,8 @@ pub struct UniqueKey {
     /// Whether entries continue with the row's primary key, so that any entry with this prefix conflicts. True if the
     /// key is deferrable, or has a NULL that counts as equal.
     pub is_prefix: bool,
+    /// Whether it is a key of the primary index, whose value is a whole row.
+    pub is_of_row: bool,
 }
 
 /// How the rows and entries of one index are encoded.
@@ -104,6 +106,7 @@ pub struct IndexLayout {
     pub nulls_equal: bool,
     /// Whether rows may share a unique key until it is checked.
     pub deferrable: bool,
+    is_primary: bool,
     /// The position of the predicate's value, which says whether a row has an entry.
     predicate: Option<usize>,
     /// Positions of the INCLUDE values, which an entry stores after the primary key.
@@ -130,6 +133,7 @@ impl IndexLayout {
             unique: index.unique,
             nulls_equal: index.nulls_equal,
             deferrable: index.deferral.is_deferrable(),
+            is_primary: index.id == table.primary.id,
             predicate,
             included,
             suffix,
@@ -192,7 +196,11 @@ impl IndexLayout {
         let mut key = Vec::with_capacity(self.prefix.len() + 10 * self.columns.len());
         key.extend_from_slice(&self.prefix);
         let has_null = self.append_columns(row, &mut key);
-        (!has_null || self.nulls_equal).then_some(UniqueKey { key, is_prefix: has_null || self.deferrable })
+        (!has_null || self.nulls_equal).then_some(UniqueKey {
+            key,
+            is_prefix: has_null || self.deferrable,
+            is_of_row: self.is_primary,
+        })
     }
 
     /// Sets `key` to the key of a row in this index. For a secondary index, `suffix` is its encoded primary key.
@@ -265,8 +273,20 @@ pub struct ScanLayout {
     pub used: Columns,
     /// If the index holds all that is needed: how to decode its key.
     pub covering: Option<Vec<KeyPart>>,
+    /// If a search needs only columns of the primary key above its filter: how to decode them from the key of a row.
+    pub key_only: Option<Vec<KeyPart>>,
+    pub unparsed: Option<Box<Unparsed>>,
     /// Length of an output row.
     pub width: usize,
+}
+
+/// The decoding of rows whose jsonb values the filter, or the whole plan, takes as text (`operator/scan/uses.rs`).
+#[derive(Clone, Debug)]
+pub struct Unparsed {
+    /// Reads those values as json.
+    pub layout: ScanLayout,
+    /// The slots of those that are needed as trees above the filter.
+    pub parsed_later: Vec<usize>,
 }
 
 /// One column of an index entry's key, in the order in which they are encoded.
@@ -305,6 +325,8 @@ impl ScanLayout {
             row_columns,
             defaults: table.missing_values(scan.columns.iter().copied())?,
             covering,
+            key_only: None,
+            unparsed: None,
             width: scan.columns.len(),
             index: layout,
         })
@@ -314,8 +336,27 @@ impl ScanLayout {
     pub fn decode_row(&self, value: &[u8]) -> Result<Vec<Value>> {
         let mut out = vec![Value::Null; self.width];
         self.defaults.iter().for_each(|(slot, value)| out[*slot] = value.clone());
-        row::decode_row(value, &self.row_columns, &mut out)?;
+        row::decode_needed(value, &self.row_columns, &|id| needs_column(&self.used, id), &mut out)?;
         Ok(out)
+    }
+
+    /// Like [`ScanLayout::decode_row`], for the filter. A row that passes goes through [`ScanLayout::complete`].
+    pub fn decode_lazily(&self, value: &[u8]) -> Result<Vec<Value>> {
+        match &self.unparsed {
+            Some(unparsed) => unparsed.layout.decode_row(value),
+            None => self.decode_row(value),
+        }
+    }
+
+    /// Parses the documents of a row that the operators above need whole.
+    pub fn complete(&self, mut row: Vec<Value>) -> Result<Vec<Value>> {
+        let Some(unparsed) = &self.unparsed else { return Ok(row) };
+        for slot in &unparsed.parsed_later {
+            if let Value::Json(text) = &row[*slot] {
+                row[*slot] = Value::Jsonb(Json::parse(text)?.into());
+            }
+        }
+        Ok(row)
     }
 
     /// Decodes the wanted columns of an index entry that holds them all.

@@ -3,17 +3,17 @@
 //! A [`Tree`] is a plan node whose inputs are shared (`Arc`), so that an operator can own its part of the plan, and
 //! with the layout of keys and rows worked out.
 
-use crate::dml::TableLayout;
+use crate::dml::{Carried, TableLayout};
 use crate::eval::Calls;
 use crate::keys::ScanLayout;
-use crate::operator::Suitability;
-use quorate_planner::catalog::VirtualTable;
+use crate::operator::{Suitability, adapt_scans};
+use quorate_planner::catalog::{ColumnId, VirtualTable};
 use quorate_planner::plan::node::Memoize;
 use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, LockRows, Node, NodeKind, Plan, PlanBody, RowMark, Scan,
     SetOperation, SortKey, TableFunction, Window, actual,
 };
-use quorate_txn::{LockMode, LockWait};
+use quorate_txn::{CARRIED, LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter::{self, Footprint};
 use quorate_types::{Type, stack};
@@ -180,9 +180,14 @@ impl Program {
         {
             tree.narrow_for(delete);
         }
+        let carried = Carried::of_statement(&plan.body);
+        if let Some(tree) = source.as_mut().filter(|_| !carried.is_empty()).and_then(Arc::get_mut) {
+            tree.carry(&carried);
+        }
         let init = plan.init.iter().map(|init| Ok((init.kind.clone(), Tree::new(&init.node)?)));
-        let init = init.collect::<Result<_>>()?;
-        let ctes = plan.ctes.iter().map(Tree::new).collect::<Result<Vec<_>>>()?;
+        let mut init = init.collect::<Result<Vec<_>>>()?;
+        let mut ctes = plan.ctes.iter().map(Tree::new).collect::<Result<Vec<_>>>()?;
+        source.iter_mut().chain(&mut ctes).chain(init.iter_mut().map(|(_, tree)| tree)).for_each(adapt_scans);
         let target = match &plan.body {
             PlanBody::Insert(insert) => Some(&insert.table),
             PlanBody::Update(update) => Some(&update.table),
@@ -191,7 +196,7 @@ impl Program {
             PlanBody::CopyFrom(copy) => Some(&copy.insert.table),
             _ => None,
         };
-        let target = target.map(|table| Arc::new(TableLayout::new(table.clone())));
+        let target = target.map(|table| Arc::new(TableLayout::new(table.clone()).loading(|_, it| !carried.has(it))));
         let parts = match &plan.body {
             PlanBody::With(parts) => {
                 let mut programs =
@@ -266,6 +271,19 @@ impl Tree {
         let (step, origin) = (step(&node.kind)?, actual::origin(node));
         let suitability = Suitability::of(&step, &inputs, node.rows);
         Ok(Arc::new(Tree { step, inputs, types: node.types.clone(), origin, suitability }))
+    }
+
+    /// Keeps the scans of the rows to change from fetching carried values. Only those scans have a lock that prepares a write.
+    fn carry(&mut self, carried: &Carried<'_>) {
+        if let Step::Scan(scan, layout) | Step::LookupJoin { scan, layout, .. } = &mut self.step
+            && scan.lock.or(scan.lock_above).is_some_and(|lock| !lock.must_hold)
+            && scan.nearest.is_none()
+            && let Some(used) = &mut layout.used
+        {
+            let is_carried = |id: &&u32| scan.table.column(ColumnId(**id)).is_some_and(|column| carried.has(column));
+            *used = used.iter().copied().chain(used.iter().filter(is_carried).map(|id| id | CARRIED)).collect();
+        }
+        self.inputs.iter_mut().filter_map(Arc::get_mut).for_each(|input| stack::deeper(|| input.carry(carried)));
     }
 
     /// Skips decoding the columns of a plain scan that a DELETE does not need. They are most of a wide row.

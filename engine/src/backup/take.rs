@@ -19,7 +19,7 @@ use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::history::{ChangeScan, Interval};
 use quorate_txn::{ReadSpan, Scan, TxnId};
-use quorate_types::row::TableKey;
+use quorate_types::row::{TableKey, plain_row};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -169,7 +169,9 @@ impl Taking<'_> {
             let mut rest = Some(part.span);
             while let Some(span) = rest {
                 let page = txn.scan(Scan::all(span)).await?;
-                page.pairs.iter().for_each(|(key, value)| pieces.push(key, id, Some(value)));
+                for (key, value) in &page.pairs {
+                    pieces.push(key, id, Some(&plain_row(value, &|_| true)?));
+                }
                 self.job.report(|pulse| pulse.rows_read += page.pairs.len() as u64);
                 pieces.make_room().await?;
                 rest = page.resume;
@@ -183,7 +185,10 @@ impl Taking<'_> {
         let mut scan = ChangeScan::new(Interval { spans, after: TxnId(after), upto: TxnId(upto), old_values: false });
         while let Some(page) = scan.next(&self.job.client).await? {
             let saved = page.iter().filter(|it| it.value.is_some() || !planted("backup-skips-deletions"));
-            saved.for_each(|change| pieces.push(&change.key, change.id.0, change.value.as_deref()));
+            for change in saved {
+                let row = change.value.as_deref().map(|row| plain_row(row, &|_| true)).transpose()?;
+                pieces.push(&change.key, change.id.0, row.as_deref());
+            }
             self.job.report(|pulse| pulse.rows_read += page.len() as u64);
             pieces.make_room().await?;
         }

@@ -94,6 +94,14 @@ const MERGE_AFTER: Definition = Definition {
     description: "How long a small range must be idle before it is merged: 0 to 90d, or off.",
 };
 
+const INLINE_ROW_SIZE: Definition = Definition {
+    name: "inline_row_size",
+    unit: Unit::Bytes,
+    default: Some(quorate_txn::transaction::INLINE_ROW_SIZE),
+    allows: |bytes| bytes <= 8 << 20,
+    description: "Size of a row above which its large values are stored apart: 0 to 8MB.",
+};
+
 impl Definition {
     fn show(&self, value: Option<u64>) -> String {
         match value {
@@ -116,7 +124,7 @@ impl Definition {
 
 /// The value to store for `text`. `default` is stored too where it is a number, so that no node's flag replaces it.
 pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
-    let all = || DEFINITIONS.into_iter().chain([HOLD_LIMIT, MERGE_AFTER]);
+    let all = || DEFINITIONS.into_iter().chain([HOLD_LIMIT, MERGE_AFTER, INLINE_ROW_SIZE]);
     let Some(definition) = all().find(|definition| definition.name == name) else {
         let names = all().map(|definition| definition.name).collect::<Vec<_>>().join(", ");
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized cluster setting \"{name}\""))
@@ -191,10 +199,14 @@ impl Inner {
     }
 
     /// The rows of the settings that [`ClusterSettings`] was released without.
-    pub(super) fn later_settings(&self) -> [SettingStatus; 2] {
+    pub(super) fn later_settings(&self) -> [SettingStatus; 3] {
         let millis = |time: Duration| u64::try_from(time.as_millis()).ok();
         let hold_limit = millis(self.running.client.participants().hold_limit());
-        [HOLD_LIMIT.status(hold_limit), MERGE_AFTER.status(self.sizes.merge_after().map_or(Some(OFF), millis))]
+        [
+            HOLD_LIMIT.status(hold_limit),
+            MERGE_AFTER.status(self.sizes.merge_after().map_or(Some(OFF), millis)),
+            INLINE_ROW_SIZE.status(Some(self.running.client.inline_row_size())),
+        ]
     }
 
     /// Puts the cluster's values into effect; this node's own fill the gaps. Without a network its own come first.
@@ -203,6 +215,8 @@ impl Inner {
         self.running.client.limit_holds(Duration::from_millis(hold_limit.unwrap_or_default()));
         let merge_after = stored.get(MERGE_AFTER.name).copied().or(MERGE_AFTER.default);
         self.sizes.set_merge_after(merge_after.filter(|millis| *millis != OFF).map(Duration::from_millis));
+        let inline_row_size = stored.get(INLINE_ROW_SIZE.name).copied().or(INLINE_ROW_SIZE.default);
+        self.running.client.set_inline_row_size(inline_row_size.unwrap_or_default());
         let (own, stored) = (self.own_settings.values(), stored.clone());
         let layers = if self.running.transport.is_some() { [own, stored] } else { [stored, own] };
         let new = ClusterSettings::of(&layers.into_iter().flatten().collect());

@@ -67,13 +67,17 @@ impl EngineSettings {
         let share = match keyspace {
             Keyspace::Data => 1,
             Keyspace::History | Keyspace::Lock => 2,
-            Keyspace::Record | Keyspace::Local => 4,
+            Keyspace::Record | Keyspace::Local | Keyspace::Values => 4,
         };
         KeyspaceCreateOptions::default().max_memtable_size((self.memtable_bytes / share).max(1 << 20))
     }
 }
 
-type Keyspaces = [fjall::Keyspace; Keyspace::ALL.len()];
+/// Format 1 has no large values: their keyspace reads as empty, and cannot be written.
+pub(super) const KEYSPACES: [Keyspace; 5] =
+    [Keyspace::Data, Keyspace::History, Keyspace::Lock, Keyspace::Record, Keyspace::Local];
+
+type Keyspaces = [fjall::Keyspace; KEYSPACES.len()];
 
 /// An [`Engine`] on disk, of format 1.
 pub struct DiskEngine {
@@ -177,8 +181,8 @@ fn open_database(path: &Path, settings: &EngineSettings) -> fjall::Result<(Datab
         .manual_journal_persist(true)
         .open()?;
     let every_batch = database.keyspace(EVERY_BATCH, || settings.keyspace(Keyspace::Local))?;
-    let mut opened = Vec::with_capacity(Keyspace::ALL.len());
-    for keyspace in Keyspace::ALL {
+    let mut opened = Vec::with_capacity(KEYSPACES.len());
+    for keyspace in KEYSPACES {
         opened.push(database.keyspace(keyspace.name(), || settings.keyspace(keyspace))?);
     }
     let keyspaces = opened.try_into();
@@ -221,6 +225,9 @@ impl Engine for DiskEngine {
     }
 
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        if keyspace == Keyspace::Values {
+            return Ok(None);
+        }
         let recall = (keyspace == Keyspace::Data).then_some(&self.recall);
         let count = self.batches.load(Ordering::Acquire);
         if count.is_multiple_of(2) {
@@ -241,11 +248,11 @@ impl Engine for DiskEngine {
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        pairs(&self.snapshot(), self.keyspace(keyspace), &self.path, span, false)
+        pairs(&self.snapshot(), self.keyspaces.get(keyspace as usize), &self.path, span, false)
     }
 
     fn scan_reverse<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        pairs(&self.snapshot(), self.keyspace(keyspace), &self.path, span, true)
+        pairs(&self.snapshot(), self.keyspaces.get(keyspace as usize), &self.path, span, true)
     }
 
     fn view(&self) -> Box<dyn EngineView> {
@@ -254,6 +261,9 @@ impl Engine for DiskEngine {
 
     fn write(&self, ops: Vec<Op>) -> Result<(), Error> {
         check_keys(&ops)?;
+        if ops.iter().any(|(Op::Put { keyspace, .. } | Op::Delete { keyspace, .. })| *keyspace == Keyspace::Values) {
+            return Err(Error::io("writing a large value in format 1", ErrorKind::Unsupported.into()));
+        }
         let _one_writer = self.writer.lock();
         *self.before_batch.write() = Some(self.database.snapshot());
         let count = self.batches.fetch_add(1, Ordering::AcqRel);
@@ -296,19 +306,26 @@ struct DiskView {
 
 impl EngineView for DiskView {
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        let value = self.snapshot.get(&self.keyspaces[keyspace as usize], key);
+        let Some(keyspace) = self.keyspaces.get(keyspace as usize) else { return Ok(None) };
+        let value = self.snapshot.get(keyspace, key);
         Ok(value.map_err(|error| map_error(error, &self.path, "reading"))?.map(Bytes::from))
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        pairs(&self.snapshot, &self.keyspaces[keyspace as usize], &self.path, span, false)
+        pairs(&self.snapshot, self.keyspaces.get(keyspace as usize), &self.path, span, false)
     }
 }
 
-fn pairs<'a>(snapshot: &Snapshot, keyspace: &fjall::Keyspace, path: &'a Path, span: &Span, reverse: bool) -> Pairs<'a> {
-    if span.start >= span.end {
+fn pairs<'a>(
+    snapshot: &Snapshot,
+    keyspace: Option<&fjall::Keyspace>,
+    path: &'a Path,
+    span: &Span,
+    reverse: bool,
+) -> Pairs<'a> {
+    let Some(keyspace) = keyspace.filter(|_| span.start < span.end) else {
         return Box::new(std::iter::empty());
-    }
+    };
     let guards = snapshot.range(keyspace, span.start.as_slice()..span.end.as_slice());
     let read = move |guard: fjall::Guard| match guard.into_inner() {
         Ok((key, value)) => Ok((Bytes::from(key), Bytes::from(value))),

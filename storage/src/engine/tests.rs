@@ -79,7 +79,7 @@ fn a_span_cursor_finds_what_scans_find() {
             engine.write((0..12_000).step_by(step).map(op).collect()).unwrap();
         }
         for (gap, width) in [(1, 1), (11, 3), (97, 60), (700, 1), (5_000, 300)] {
-            let mut cursor = engine.span_cursor(Keyspace::Data, &Span::new(key(0), key(20_000)));
+            let mut cursor = engine.span_cursor(&Span::new(key(0), key(20_000)), 0);
             for start in (3..13_000).step_by(gap).take(500) {
                 let span = Span::new(key(start), key(start + width));
                 cursor.seek(&span).unwrap();
@@ -166,7 +166,7 @@ fn key() -> impl Strategy<Value = Vec<u8>> {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let keyspace = || prop::sample::select(Keyspace::ALL.to_vec());
+    let keyspace = || prop::sample::select(super::disk::KEYSPACES.to_vec());
     let op = prop_oneof![
         3 => (keyspace(), key(), prop::collection::vec(any::<u8>(), 0..40))
             .prop_map(|(keyspace, key, value)| Op::Put { keyspace, key, value }),
@@ -199,11 +199,13 @@ impl Model {
         let expected: Vec<_> = held.map(|((_, k), v)| (Bytes::from(k.clone()), Bytes::from(v.clone()))).collect();
         let found: Vec<_> = engine.scan(keyspace, span).map(Result::unwrap).collect();
         assert_eq!(found, expected);
-        let mut cursor = engine.cursor(keyspace, span);
-        for (key, value) in &expected {
-            assert_eq!(cursor.next_pair().unwrap(), Some((&key[..], &value[..])));
+        if keyspace == Keyspace::Data {
+            let mut cursor = engine.cursor(span, 0);
+            for (key, value) in &expected {
+                assert_eq!(cursor.next_pair().unwrap(), Some((&key[..], &value[..])));
+            }
+            assert_eq!(cursor.next_pair().unwrap(), None);
         }
-        assert_eq!(cursor.next_pair().unwrap(), None);
         let mut found: Vec<_> = engine.scan_reverse(keyspace, span).map(Result::unwrap).collect();
         found.reverse();
         assert_eq!(found, expected);
@@ -234,14 +236,14 @@ proptest! {
                     model.check(open, keyspace, &span);
                 }
                 Step::Persist => open.persist().unwrap(),
-                Step::Flush => open.flush(&Keyspace::ALL).unwrap(),
+                Step::Flush => open.flush(&super::disk::KEYSPACES).unwrap(),
                 Step::Reopen => on_disk = None,
             }
         }
         let all = Span::new([0], [0xff, 0xff, 0xff, 0xff]);
-        Keyspace::ALL.into_iter().for_each(|keyspace| model.check(&memory, keyspace, &all));
+        super::disk::KEYSPACES.into_iter().for_each(|keyspace| model.check(&memory, keyspace, &all));
         let open = on_disk.get_or_insert_with(|| disk(&path));
-        Keyspace::ALL.into_iter().for_each(|keyspace| model.check(open, keyspace, &all));
+        super::disk::KEYSPACES.into_iter().for_each(|keyspace| model.check(open, keyspace, &all));
     }
 }
 
@@ -282,7 +284,7 @@ fn sample(path: &Path) -> Vec<(Bytes, Bytes)> {
     for i in 0..400u32 {
         engine.write(vec![put(Keyspace::Data, i.to_be_bytes(), vec![i as u8; 100])]).unwrap();
     }
-    engine.flush(&Keyspace::ALL).unwrap();
+    engine.flush(&super::disk::KEYSPACES).unwrap();
     engine.write(vec![put(Keyspace::Data, 9_000u32.to_be_bytes(), "journal")]).unwrap();
     engine.persist().unwrap();
     engine.scan(Keyspace::Data, &Span::new([0], [0xff])).map(Result::unwrap).collect()

@@ -10,6 +10,5 @@ pub(crate) fn delete_data(engine: &dyn Engine, span: &Span) -> Result<(), Error>
 
 /// Deletes the versions of `span`. Data is deleted last, since the remains of a span are found by their keys there.
 pub(crate) fn discard_versions(engine: &dyn Engine, span: &Span) -> Result<(), Error> {
-    let keyspaces = [Keyspace::History, Keyspace::Data];
-    keyspaces.into_iter().try_for_each(|keyspace| engine.discard(keyspace, &span.in_keyspace(keyspace)))
+    Keyspace::OF_ROWS.into_iter().rev().try_for_each(|keyspace| engine.discard(keyspace, &span.in_keyspace(keyspace)))
 }

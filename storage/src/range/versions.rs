@@ -11,6 +11,7 @@
 //! The layout of Data and History is that of [`crate::keys`].
 
 use crate::engine::SortedLookup;
+use crate::large_value::{DATA_HEADER_BYTES, Envelope};
 use crate::mutation::planted;
 use crate::sorted::{Block, BlockBuilder, KeyBounds};
 use crate::{Engine, Error, Keyspace, keys};
@@ -41,6 +42,7 @@ impl NewVersions {
         let mut stored = SortedLookup::new(view.as_ref(), Keyspace::Data, self.rows.span());
         let builder = || BlockBuilder::with_capacity(self.rows.count(), self.rows.count() * TYPICAL_BYTES);
         let (mut data, mut history, mut history_key) = (builder(), builder(), Vec::new());
+        let mut values = BlockBuilder::default();
         for (place, (key, row)) in self.rows.pairs().enumerate() {
             if history.size() > MOST_MOVED {
                 return Ok(Err(self.rows.count()));
@@ -56,9 +58,19 @@ impl NewVersions {
                     history.push(&history_key, &[old]);
                 }
             }
-            data.push(key, &[&self.id.to_be_bytes(), new]);
+            match row.get(DATA_HEADER_BYTES..).and_then(Envelope::parse) {
+                None => data.push(key, &[&self.id.to_be_bytes(), new]),
+                Some(envelope) => {
+                    data.push(key, &[&self.id.to_be_bytes(), &new[..1], envelope.head]);
+                    envelope.attached().for_each(|(reference, value)| values.push(&reference.key(key), &[value]));
+                }
+            }
         }
-        let blocks = [(Keyspace::Data, data.finish()), (Keyspace::History, history.finish())];
+        let blocks = [
+            (Keyspace::Data, data.finish()),
+            (Keyspace::History, history.finish()),
+            (Keyspace::Values, values.finish()),
+        ];
         Ok(Ok(blocks.into_iter().filter_map(|(keyspace, block)| Some((keyspace, block?))).collect()))
     }
 }

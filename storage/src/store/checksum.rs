@@ -30,6 +30,15 @@ impl Captured {
         let mut pairs = self.view.scan(keyspace, &self.span.in_keyspace(keyspace));
         pairs.try_for_each(|pair| pair.map(|(key, value)| visit(&key, &value)))
     }
+
+    /// Checks that a version refers to each large value.
+    ///
+    /// # Errors
+    /// [`Error::Damaged`] if none does; any error of the engine.
+    pub fn check_large_values(&self) -> Result<(), Error> {
+        let mut refuse = |_: &[u8]| Err(Error::Damaged("a large value belongs to no row".into()));
+        crate::large_value::visit_orphans(self.view.as_ref(), &self.span, &mut refuse)
+    }
 }
 
 /// The expected tokens. The lock is held for one look-up.

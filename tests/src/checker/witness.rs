@@ -16,6 +16,7 @@ use crate::simulation::{State, Witness};
 use bytes::Bytes;
 use quorate::sql::exec::RowReduce;
 use quorate::sql::row::RowCompare;
+use quorate_storage::large_value::{self, Envelope};
 use quorate_txn::reduce::Reduce;
 use quorate_txn::transaction::{End, Isolation, ObservedRead};
 use quorate_txn::{Attempt, Columns, Compare, TxnId};
@@ -27,7 +28,8 @@ const MOST: usize = 20;
 /// Describes each violation of the rules above.
 #[must_use]
 pub fn check(transactions: &[Witness], state: &State) -> Vec<String> {
-    let mut checker = Checker { state, by_id: state.by_id(), findings: Vec::new() };
+    let mut checker =
+        Checker { state, by_id: state.by_id(), large_values: large_values(transactions), findings: Vec::new() };
     let ends: Vec<Option<End>> = transactions.iter().map(|witness| checker.resolve(witness)).collect();
     checker.writes(transactions, &ends);
     for (witness, end) in transactions.iter().zip(&ends) {
@@ -40,7 +42,23 @@ pub fn check(transactions: &[Witness], state: &State) -> Vec<String> {
 struct Checker<'a> {
     state: &'a State,
     by_id: BTreeMap<TxnId, BTreeMap<&'a [u8], Option<&'a Bytes>>>,
+    large_values: BTreeMap<Vec<u8>, &'a [u8]>,
     findings: Vec<String>,
+}
+
+/// All large values that any transaction has written, by their keys.
+fn large_values(transactions: &[Witness]) -> BTreeMap<Vec<u8>, &[u8]> {
+    let mut values = BTreeMap::new();
+    for (key, row) in transactions.iter().flat_map(|witness| &witness.seen.writes) {
+        let attached = row.as_deref().and_then(Envelope::parse).into_iter().flat_map(Envelope::attached);
+        values.extend(attached.map(|(reference, value)| (reference.key(key), value)));
+    }
+    values
+}
+
+/// Whether a version is the one that a write leaves.
+fn is_version_of(stored: Option<&Bytes>, written: Option<&Bytes>) -> bool {
+    stored.map(|row| &row[..]) == written.map(|row| large_value::head(row))
 }
 
 fn name(witness: &Witness) -> String {
@@ -104,7 +122,7 @@ impl Checker<'_> {
             let there = self.by_id.get(id).cloned().unwrap_or_default();
             for (key, value) in &wanted {
                 match there.get(key) {
-                    Some(found) if found == value => {}
+                    Some(found) if is_version_of(*found, *value) => {}
                     // Deleting a missing key leaves no version.
                     None if value.is_none() => {}
                     found => {
@@ -132,7 +150,9 @@ impl Checker<'_> {
         transactions.iter().filter(|witness| witness.seen.end == End::Unknown).any(|witness| {
             let writes = &witness.seen.writes;
             writes.len() == there.len()
-                && writes.iter().all(|(key, value)| there.get(key.as_slice()) == Some(&value.as_ref()))
+                && writes
+                    .iter()
+                    .all(|(key, value)| there.get(key.as_slice()).is_some_and(|it| is_version_of(*it, value.as_ref())))
                 && witness.seen.attempts.iter().all(|attempt| self.state.decisions(*attempt).is_empty())
         })
     }
@@ -163,7 +183,13 @@ impl Checker<'_> {
         let pairs = self.state.at(&read.span, read.read_id).map(|(key, value)| (key.to_vec(), value.clone()));
         let pairs: Vec<(Vec<u8>, Bytes)> = pairs.collect();
         let should = RowReduce.begin(program).and_then(|mut reduction| {
-            pairs.iter().try_for_each(|(key, value)| reduction.add(key, value))?;
+            for (key, value) in &pairs {
+                let attach = |row: Envelope<'_>| {
+                    row.with_values(|it| self.large_values.get(&it.key(key)).filter(|_| reduction.needs(it.column)))
+                };
+                let attached = Envelope::parse(value).map(attach);
+                reduction.add(key, attached.as_deref().unwrap_or(value))?;
+            }
             reduction.finish().map(Bytes::from)
         });
         if should.as_ref() != Some(output) {

@@ -90,6 +90,9 @@ struct Stories {
     /// Give each of Quorate's tables a vector index, which must change no answer.
     #[arg(long)]
     vectors: bool,
+    /// Make Quorate store all strings apart from their rows, which must change no answer.
+    #[arg(long)]
+    large_values: bool,
 }
 
 #[derive(clap::Args, Debug)]
@@ -189,6 +192,9 @@ async fn play(arguments: &Stories) -> Result<bool, String> {
     let grammar = arguments.rules.as_deref().map_or_else(|| Ok(Grammar::default()), Grammar::read);
     let grammar = grammar.map_err(|error| format!("--rules: {error}"))?;
     let servers = Servers::open(&arguments.addresses).await?;
+    if arguments.large_values {
+        servers.on_quorate(crate::ALL_VALUES_LARGE).await?;
+    }
     let (replays, verbose, vectors) = (arguments.replays, arguments.verbose, arguments.vectors);
     let mut run = Run { servers: &servers, grammar, replays, verbose, vectors, report: Default::default() };
     let played = if arguments.script.is_empty() {

@@ -74,6 +74,14 @@ async fn on_quorate(script: &Script) -> Result<Vec<Reply>, String> {
     let listener = Listener::bind(([127, 0, 0, 1], 0).into(), node.gateway(), ServerOptions::default());
     let listener = listener.await.map_err(failed)?;
     let mut sessions = Sessions::on(listener.local_addr().port());
+    if std::env::var_os("LARGE_VALUES").is_some()
+        && let Some(first) = script.blocks.first()
+    {
+        let reply = sessions.run(first, crate::ALL_VALUES_LARGE).await?;
+        if reply.has_failed() {
+            return Err(reply.to_string());
+        }
+    }
     let mut replies = Vec::new();
     for block in &script.blocks {
         replies.push(sessions.run(block, &block.sql).await?);

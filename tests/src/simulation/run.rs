@@ -36,6 +36,9 @@ const CLIENTS: usize = 5;
 /// Virtual time of a run in which faults begin.
 const FAULTS: Duration = Duration::from_secs(25);
 
+/// The workloads that write strings. Every fourth seed stores all of those as large values.
+const WITH_STRINGS: [&str; 7] = ["backup", "changes", "large", "list-append", "search", "tpcc", "vectors"];
+
 /// The parameters of a run.
 #[derive(Clone, Debug)]
 pub struct Plan {
@@ -144,7 +147,13 @@ async fn drive(plan: &Plan) -> (Report, Option<Wreck>) {
     };
     let target: Arc<dyn Target> = Arc::new(Nodes::new(world.clone()));
     let workload = workload::named(plan.workload);
-    match tokio::time::timeout(PATIENCE, workload.set_up(target.as_ref())).await {
+    let set_up = async {
+        if plan.seed % 4 == 3 && WITH_STRINGS.contains(&plan.workload) {
+            target.connect(0).await?.query(crate::ALL_VALUES_LARGE).await?;
+        }
+        workload.set_up(target.as_ref()).await
+    };
+    match tokio::time::timeout(PATIENCE, set_up).await {
         Ok(Ok(())) => {
             let played = tokio::time::timeout(LONGEST, play(plan, &world, &target, &workload, &mut report)).await;
             if let Err(why) = played.unwrap_or_else(|_| Err("the run does not end".to_owned())) {

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::keys::{CATALOG_PREFIX, END_PREFIX, unescape_terminated};
-use quorate_storage::{Engine, Error, Keyspace, Span};
+use quorate_storage::{Engine, Error, Keyspace, Span, large_value};
 use quorate_txn::api::RegisterState;
 use quorate_txn::mvcc::{decode_history, decode_newest, history_id};
 use quorate_txn::record::{Header, Intent, attempt_of_key};
@@ -41,6 +41,11 @@ impl State {
         for pair in engine.scan(Keyspace::Data, &all) {
             let (key, stored) = pair?;
             let version = decode_newest(&stored)?;
+            for reference in large_value::references(version.value.as_deref().unwrap_or_default()) {
+                if engine.get(Keyspace::Values, &reference.key(&key))?.is_none() {
+                    self.contradictions.push(format!("{} has lost a large value", key.escape_ascii()));
+                }
+            }
             self.version(&key, version.id, version.value);
         }
         for pair in engine.scan(Keyspace::History, &all.in_keyspace(Keyspace::History)) {
@@ -50,6 +55,10 @@ impl State {
                 self.version(&key, id, decode_history(&stored)?);
             }
         }
+        large_value::visit_orphans(engine.view().as_ref(), &all, &mut |key| {
+            self.contradictions.push(format!("the large value {} belongs to no version", key.escape_ascii()));
+            Ok(())
+        })?;
         for pair in engine.scan(Keyspace::Lock, &all) {
             self.undecided.insert(Intent::decode(&pair?.1)?.attempt);
         }

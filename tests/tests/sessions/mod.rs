@@ -11,11 +11,13 @@
 //! | `migrations.rs` | open transactions and prepared statements beside new objects, RESTART and VALIDATE CONSTRAINT |
 //! | `retries.rs` | that a retried statement ends, and the default isolation level |
 //! | `nodes.rs` | that rights and sequences reach other nodes, and statements with few requests |
+//! | `large_values.rs` | which statements read, copy and conflict over large values |
 //! | `subscriptions.rs` | a subscription's commit of unknown outcome |
 //! | `vectors.rs` | the worker and the searches of a vector index |
 //! | `vector_writers.rs` | the notes of its writers |
 
 mod constraints;
+mod large_values;
 mod lock_order;
 mod locked_rows;
 mod locks;

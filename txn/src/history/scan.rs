@@ -5,6 +5,7 @@
 use crate::api::{ChangedVersion, ChangesResume, ReadChanges, Reply, Request, TxnMeta};
 use crate::error::{Error, Result};
 use crate::router::{Answer, Route};
+use crate::transaction::{fitting, lacking_bytes};
 use crate::{Attempt, Client, StartId, TxnId};
 use bytes::Bytes;
 use futures::future::join_all;
@@ -17,7 +18,10 @@ const WIDTH: usize = 16;
 /// Maximum number of spans in one request.
 const MOST_SPANS: usize = 1024;
 
-/// One committed version of a key.
+/// Bytes of large values after which a page ends.
+const PAGE_VALUE_BYTES: usize = 1 << 20;
+
+/// One committed version of a key. Its large values are attached.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyChange {
     pub key: Bytes,
@@ -67,7 +71,7 @@ pub struct ChangeScan {
 enum Part {
     /// A non-empty list of spans, and the greatest ID wanted for their first key.
     Unread(Vec<Span>, TxnId),
-    Read(Vec<ChangedVersion>),
+    Read(VecDeque<ChangedVersion>),
 }
 
 impl ChangeScan {
@@ -78,9 +82,17 @@ impl ChangeScan {
         ChangeScan { after, upto, old_values, meta: None, parts: parts.into_iter().collect() }
     }
 
-    /// Leaves out the versions above `upto` from the pages that are not fetched yet.
+    /// Leaves out the versions above `upto` from the further pages.
     pub(super) fn lower(&mut self, upto: TxnId) {
-        self.upto = self.upto.min(upto);
+        if upto >= self.upto {
+            return;
+        }
+        self.upto = upto;
+        for part in &mut self.parts {
+            if let Part::Read(versions) = part {
+                versions.retain(|version| version.id <= upto);
+            }
+        }
     }
 
     /// The next changes, at least one and about 1 MiB at most; `None` at the end. Like a scan, it waits for undecided writers
@@ -96,8 +108,10 @@ impl ChangeScan {
                 None => return Ok(None),
                 Some(Part::Unread(..)) => self.fetch(client).await?,
                 Some(Part::Read(versions)) => {
-                    let page: Vec<KeyChange> = std::mem::take(versions).into_iter().map(KeyChange::of).collect();
-                    self.parts.pop_front();
+                    let page = take_page(client, versions, self.after).await?;
+                    if versions.is_empty() {
+                        self.parts.pop_front();
+                    }
                     if !page.is_empty() {
                         return Ok(Some(page));
                     }
@@ -135,7 +149,7 @@ impl ChangeScan {
         for (place, ((route, read), delivery)) in requests.into_iter().zip(deliveries).enumerate().rev() {
             match delivery.answer {
                 Answer::Reply(Reply::Changes { versions, resume }) => {
-                    self.parts[place] = Part::Read(versions);
+                    self.parts[place] = Part::Read(versions.into());
                     if let Some(rest) = resume.and_then(|resume| rest_of(read.spans, resume)) {
                         self.parts.insert(place + 1, rest);
                     }
@@ -193,6 +207,22 @@ impl Client {
         }
         Ok(frontier)
     }
+}
+
+/// Takes the first of `versions`, once their large values are attached.
+async fn take_page(client: &Client, versions: &mut VecDeque<ChangedVersion>, after: TxnId) -> Result<Vec<KeyChange>> {
+    let size = |it: &ChangedVersion| it.value.iter().chain(&it.old).map(|row| lacking_bytes(row, &|_| true)).sum();
+    let mut room = PAGE_VALUE_BYTES;
+    let count = fitting(versions.iter().map(size), &mut room);
+    if room < PAGE_VALUE_BYTES {
+        let mut rows = Vec::new();
+        for ChangedVersion { key, value, old, .. } in versions.range_mut(..count) {
+            let key = &key[..];
+            rows.extend(value.iter_mut().chain(old).map(|row| (key, &mut row.0)));
+        }
+        client.attach(rows, &|_| true, after).await?;
+    }
+    Ok(versions.drain(..count).map(KeyChange::of).collect())
 }
 
 /// The transaction metadata for a read at `upto`. A promise above the IDs handed out would block every commit.

@@ -7,9 +7,12 @@
 //!    c   41 (deleted) | 9    all is garbage; the tombstone is removed last, so no read finds it without its history
 //! ```
 //! Only History is searched, so the cost depends on the number of old versions, not on the size of the table.
+//! A large value goes with a version that refers to it, unless the version that a read at the floor sees does so too.
 
 use super::version;
 use crate::TxnId;
+use quorate_storage::large_value::{self, Reference};
+use quorate_storage::mutation::planted;
 use quorate_storage::{Engine, Error, Keyspace, Span};
 
 /// Old versions looked at in one step.
@@ -20,6 +23,8 @@ const STEP: usize = 8 << 10;
 pub struct Garbage {
     /// Engine keys in History.
     pub history: Vec<Vec<u8>>,
+    /// Engine keys in Values.
+    pub values: Vec<Vec<u8>>,
     /// User keys of deleted rows whose history is in this batch, or gone, with the IDs of their tombstones.
     pub tombstones: Vec<(Vec<u8>, TxnId)>,
 }
@@ -42,6 +47,8 @@ struct At {
     newer: Option<TxnId>,
     /// The tombstone in Data below the floor.
     tombstone: Option<TxnId>,
+    /// The references of the last version that was looked at for large values. They are in use, or listed as garbage.
+    settled: Option<Vec<Reference>>,
 }
 
 impl Sweep {
@@ -60,20 +67,21 @@ impl Sweep {
             return Ok(None);
         }
         for (seen, pair) in engine.scan(Keyspace::History, &self.rest.clone()).enumerate() {
-            let (engine_key, _) = pair?;
+            let (engine_key, stored) = pair?;
             let id = version::history_id(&engine_key)?;
             let prefix = &engine_key[..engine_key.len() - version::ID_LEN];
             if self.at.as_ref().is_none_or(|at| at.prefix != prefix) {
                 self.leave(&mut garbage)?;
-                self.at = Some(At { prefix: prefix.to_vec(), newer: None, tombstone: None });
+                self.at = Some(At { prefix: prefix.to_vec(), newer: None, tombstone: None, settled: None });
             }
-            if (seen >= STEP || garbage.history.len() >= most) && self.may_stop(&garbage) {
+            if (seen >= STEP || garbage.history.len() + garbage.values.len() >= most) && self.may_stop(&garbage) {
                 self.rest.start = engine_key.to_vec();
                 self.keep_one(&mut garbage);
                 return Ok(Some(garbage));
             }
             if self.is_garbage(engine, id)? {
                 garbage.history.push(engine_key.to_vec());
+                self.free_values(engine, &version::decode_history(&stored)?.unwrap_or_default(), &mut garbage)?;
             }
         }
         self.leave(&mut garbage)?;
@@ -93,6 +101,24 @@ impl Sweep {
         let newer = at.newer.replace(id);
         // An undo may have made this very version the newest again since the walk began.
         Ok(newer.is_some_and(|newer| id < newer && newer <= self.floor))
+    }
+
+    /// Lists the large values of a garbage version to which no newer one refers.
+    fn free_values(&mut self, engine: &dyn Engine, row: &[u8], garbage: &mut Garbage) -> Result<(), Error> {
+        let references = Vec::from_iter(large_value::references(row));
+        let Some(at) = self.at.as_mut().filter(|_| !references.is_empty()) else { return Ok(()) };
+        let key = user_key(&at.prefix)?;
+        let settled = match at.settled.take() {
+            Some(settled) => settled,
+            None => {
+                let Some(visible) = super::read::older(engine, &key, self.floor)? else { return Ok(()) };
+                large_value::references(&visible.value.unwrap_or_default()).collect()
+            }
+        };
+        let freed = references.iter().filter(|it| !settled.contains(it) || planted("shared-value-collected"));
+        garbage.values.extend(freed.map(|reference| reference.key(&key)));
+        at.settled = Some(references);
+        Ok(())
     }
 
     /// Whether the step makes progress if it ends here.

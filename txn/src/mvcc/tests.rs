@@ -5,6 +5,7 @@ use crate::record::Intent;
 use crate::{Attempt, TxnId};
 use proptest::prelude::*;
 use quorate_storage::engine::MemoryEngine;
+use quorate_storage::mutation::assert_noticed;
 use quorate_storage::{Engine, Expect, Keyspace, Span, range};
 use std::collections::BTreeMap;
 
@@ -77,7 +78,7 @@ fn first_change(engine: &MemoryEngine, mut span: Span, interval: (TxnId, TxnId))
 /// Deletes the garbage below `floor`, at most `most` versions at a time.
 fn collect(engine: &MemoryEngine, floor: TxnId, most: usize) {
     let mut sweep = Sweep::new(&Span::new([0], [0xff]), floor);
-    while let Some(Garbage { history, tombstones }) = sweep.next(engine, most).unwrap() {
+    while let Some(Garbage { history, tombstones, .. }) = sweep.next(engine, most).unwrap() {
         let with_history = |key: &[u8]| {
             let prefix = quorate_storage::keys::escape_terminated(key);
             history.iter().any(|engine_key| engine_key.starts_with(&prefix))
@@ -171,7 +172,7 @@ fn seen(versions: Versions<'_>, steps: u64) -> Vec<String> {
         for reverse in [false, true] {
             let limits = Limits { pairs: 3, bytes: usize::MAX };
             let scanned = versions.scan_at(&Span::new([1], [8]), at, reverse, limits).unwrap();
-            seen.push(format!("{:?} {:?} {:?}", scanned.pairs, scanned.resume, scanned.tombstones));
+            seen.push(format!("{:?} {:?}", scanned.pairs, scanned.resume));
         }
         seen.extend((0..8).map(|key| format!("{:?}", versions.read_at(&[key], at))));
         for to in ids().filter(|to| at <= *to) {
@@ -256,24 +257,69 @@ fn a_walk_stops_among_rows_that_are_too_new_or_aborted() {
     let aborted = Versions::new(&engine, aborted.as_ref());
     for (versions, at) in [(versions(&engine), TxnId(40)), (aborted, TxnId(60))] {
         for (reverse, rest) in [(false, Span::new([10], [100])), (true, Span::new([0], [89, 0]))] {
-            let Scanned { pairs, resume, tombstones, .. } = versions.scan_at(&all, at, reverse, limits).unwrap();
+            let Scanned { pairs, resume, .. } = versions.scan_at(&all, at, reverse, limits).unwrap();
             assert_eq!((pairs, resume), (Vec::new(), Some(rest)));
-            assert!(tombstones.next.is_some(), "the rest must not pass for vacant");
         }
     }
     assert_eq!(aborted.changed_in(&all, (TxnId(40), TxnId(60)), &|_, _| false, &mut 1).unwrap(), Looked::UpTo(vec![1]));
 }
 
 #[test]
-fn a_walk_stops_among_tombstones_where_the_next_begins() {
+fn a_walk_stops_among_the_tombstones_that_it_needs_and_skips_the_others() {
     let (engine, mut batch) = (MemoryEngine::new(), EntryBatch::default());
     (0..100).for_each(|key| batch.put(Keyspace::Data, vec![key], encode_newest(TxnId(50), None)));
     apply(&engine, batch);
     let (all, limits) = (Span::new([0], [100]), Limits { pairs: 1, bytes: 650 });
-    for (reverse, next, rest) in [(false, 10, Span::new([10], [100])), (true, 89, Span::new([0], [89, 0]))] {
-        let Scanned { pairs, resume, tombstones, .. } =
-            versions(&engine).scan_at(&all, TxnId(60), reverse, limits).unwrap();
+    for (reverse, rest) in [(false, Span::new([10], [100])), (true, Span::new([0], [89, 0]))] {
+        let Scanned { pairs, resume, .. } =
+            versions(&engine).with_deletions_after(TxnId(49)).scan_at(&all, TxnId(60), reverse, limits).unwrap();
         assert_eq!((pairs, resume), (Vec::new(), Some(rest)));
-        assert_eq!(tombstones, Tombstones { keys: 10, greatest: TxnId(50), next: Some(vec![next].into()) });
+        assert_eq!(versions(&engine).scan_at(&all, TxnId(50), reverse, limits).unwrap(), Scanned::default());
     }
+}
+
+/// Twenty rows, all deleted at 500.
+fn emptied() -> MemoryEngine {
+    let (engine, mut batch) = (committed(&(0..20).map(|key| (key, Some(1))).collect()), EntryBatch::default());
+    for key in 0..20 {
+        batch.version(vec![key], TxnId(500), None, engine.get(Keyspace::Data, &[key]).unwrap().as_ref()).unwrap();
+    }
+    apply(&engine, batch);
+    engine
+}
+
+#[test]
+fn a_run_of_aborted_deletions_hides_no_row() {
+    let (engine, aborted) = (emptied(), Unresolved::with_aborted(None, vec![TxnId(700), TxnId(500)]));
+    let limits = Limits { pairs: 100, bytes: usize::MAX };
+    let scanned = Versions::new(&engine, aborted.as_ref()).scan_at(&Span::all(), TxnId(600), false, limits).unwrap();
+    let mut walked = 0;
+    Walk::new(&engine, aborted.as_ref(), Span::all(), TxnId(600)).step(|_, _| walked += 1).unwrap();
+    assert_eq!((scanned.pairs.len(), walked), (20, 20));
+}
+
+#[test]
+fn a_refresh_finds_a_run_of_deletions_and_skips_earlier_ones() {
+    let engine = emptied();
+    let look =
+        |from| versions(&engine).changed_in(&Span::all(), (TxnId(from), TxnId(600)), &|_, _| false, &mut 1).unwrap();
+    assert_eq!([499, 500].map(look), [Looked::Changed(vec![0]), Looked::Unchanged]);
+}
+
+#[test]
+fn a_committed_intent_may_delete_a_key_whose_tombstone_is_skipped() {
+    let (engine, mut batch) = (emptied(), EntryBatch::default());
+    let attempt = Attempt::default();
+    batch.put(Keyspace::Lock, vec![7], Intent::encode(attempt, &[7], None));
+    apply(&engine, batch);
+    let unresolved = Unresolved::new(std::iter::once((attempt, TxnId(600), Span::all())));
+    let versions = Versions::new(&engine, unresolved.as_ref());
+    let looked = versions.changed_in(&Span::all(), (TxnId(500), TxnId(600)), &|_, _| false, &mut 1);
+    assert_eq!(looked.unwrap(), Looked::Changed(vec![7]));
+}
+
+#[test]
+fn planted_skips_are_noticed() {
+    assert_noticed("aborted-tombstones-skipped", a_run_of_aborted_deletions_hides_no_row);
+    assert_noticed("refresh-skips-deletions", a_refresh_finds_a_run_of_deletions_and_skips_earlier_ones);
 }

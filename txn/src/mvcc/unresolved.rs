@@ -21,6 +21,7 @@ use super::Version;
 use crate::record::Intent;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
+use quorate_storage::large_value::Envelope;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Error, Span};
 use std::collections::BTreeMap;
@@ -63,6 +64,11 @@ impl Unresolved {
         self.aborted.contains(&id) && !planted("aborted-rows-seen")
     }
 
+    /// The least ID of aborted versions.
+    pub(super) fn first_aborted(&self) -> Option<TxnId> {
+        self.aborted.iter().copied().min().filter(|_| !planted("aborted-tombstones-skipped"))
+    }
+
     /// A span that covers all intents of these attempts.
     pub fn span(&self) -> &Span {
         &self.span
@@ -71,6 +77,7 @@ impl Unresolved {
     /// The version that a stored intent stands for, if it belongs to one of the committed attempts.
     pub fn version(&self, stored: &Bytes) -> Result<Option<Version>, Error> {
         let Intent { attempt, value, reserved, .. } = Intent::decode(stored)?;
+        let value = value.map(|row| Envelope::parse(&row).map(|it| Bytes::copy_from_slice(it.head)).unwrap_or(row));
         Ok(self.committed.get(&attempt).filter(|_| reserved.is_none()).map(|id| Version { id: *id, value }))
     }
 }

@@ -4,6 +4,8 @@ use super::version;
 use crate::TxnId;
 use bytes::Bytes;
 use quorate_storage::engine::{EngineView, SortedLookup};
+use quorate_storage::large_value::{self, Envelope};
+use quorate_storage::mutation::planted;
 use quorate_storage::sorted::{Block, KeyBounds};
 use quorate_storage::{Error, Expect, Guard, Keyspace, Op};
 
@@ -58,11 +60,19 @@ impl EntryBatch {
         while place < keys.count().min(from + UNDONE_KEYS) && bytes < UNDONE_BYTES {
             let key = keys.key(place);
             place += 1;
-            if stored.get(key)?.map(|stored| version::newest_id(&stored)).transpose()? != Some(id) {
-                continue;
-            }
+            let newest = stored.get(key)?.map(version::into_newest).transpose()?;
+            let Some(undone) = newest.filter(|newest| newest.id == id) else { continue };
             bytes += 3 * key.len();
-            match if has_history { super::read::in_history(view, key, id)? } else { None } {
+            let restored = if has_history { super::read::in_history(view, key, id)? } else { None };
+            let kept = restored.as_ref().and_then(|old| old.value.as_deref()).unwrap_or_default();
+            for reference in large_value::references(undone.value.as_deref().unwrap_or_default()) {
+                if large_value::references(kept).all(|kept| kept != reference) || planted("undo-frees-kept-value") {
+                    let value_key = reference.key(key);
+                    bytes += value_key.len();
+                    self.delete(Keyspace::Values, value_key);
+                }
+            }
+            match restored {
                 None => self.delete(Keyspace::Data, key.to_vec()),
                 Some(old) => {
                     bytes += old.value.as_ref().map_or(0, Bytes::len);
@@ -80,9 +90,15 @@ impl EntryBatch {
         &mut self,
         key: Vec<u8>,
         id: TxnId,
-        value: Option<&[u8]>,
+        mut value: Option<&[u8]>,
         stored: Option<&Bytes>,
     ) -> Result<(), Error> {
+        if let Some(envelope) = value.and_then(Envelope::parse) {
+            for (reference, large) in envelope.attached() {
+                self.put(Keyspace::Values, reference.key(&key), large.to_vec());
+            }
+            value = Some(envelope.head);
+        }
         let Some(stored) = stored else {
             self.guard(Keyspace::Data, key.clone(), Expect::Absent);
             if value.is_some() {

@@ -57,7 +57,10 @@ impl Participant {
         }
         let size = move |engine: &dyn Engine| {
             let sampled = |keyspace| engine.sample(keyspace, &span.in_keyspace(keyspace));
-            Ok(sampled(Keyspace::Data)?.iter().chain(&sampled(Keyspace::History)?).map(|sample| sample.bytes).sum())
+            Keyspace::OF_ROWS
+                .into_iter()
+                .map(|keyspace| Ok(sampled(keyspace)?.iter().map(|it| it.bytes).sum::<u64>()))
+                .sum()
         };
         if let Some(room) = proposal.room
             && self.read_apart::<u64>(size).await? > room

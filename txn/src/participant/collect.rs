@@ -249,7 +249,7 @@ impl Participant {
     }
 
     async fn delete_versions(self: &Arc<Self>, view: &ReplicaView, garbage: Garbage) -> Result<(), Halt> {
-        let Garbage { mut history, tombstones } = garbage;
+        let Garbage { mut history, values, tombstones } = garbage;
         let mut batch = EntryBatch::default();
         let mut latched = Latched::nothing(self);
         for (key, id) in tombstones {
@@ -269,6 +269,7 @@ impl Participant {
                 history.retain(|engine_key| !engine_key.starts_with(&prefix));
             }
         }
+        values.into_iter().for_each(|engine_key| batch.delete(Keyspace::Values, engine_key));
         for engine_key in history {
             batch.delete(Keyspace::History, engine_key);
         }

@@ -17,7 +17,7 @@
 //!   state     state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
-//!             follower.rs (promises of the whole range, under which other replicas read)
+//!             follower.rs (promises of the whole range, under which other replicas read)   large_values.rs
 //!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
 //!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)   prepared_locks.rs
 //!   to Raft   propose.rs   batcher.rs
@@ -76,6 +76,7 @@ mod gateways;
 mod holding;
 mod horizon;
 mod housekeeping;
+mod large_values;
 mod locked_read;
 mod memory;
 mod pins;

@@ -5,7 +5,9 @@ use super::admit::Reading;
 use super::service::{Halt, Participant};
 use crate::api::{RangeRequest, Read, Reply, TxnMeta};
 use crate::mvcc::Walk;
+use crate::reduce::Reduction;
 use quorate_storage::Span;
+use quorate_storage::large_value::Envelope;
 use quorate_storage::store::ReplicaView;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,6 +19,9 @@ const SLICE: Duration = Duration::from_micros(500);
 const PIECE_PAIRS: u64 = 1 << 17;
 /// Time limit of a piece, so that on a slow node it ends well before its call times out.
 const PIECE_TIME: Duration = Duration::from_millis(100);
+
+/// Bytes of large values after which a piece ends. A step of the walk does not count them.
+const PIECE_VALUE_BYTES: usize = 4 << 20;
 
 /// Aborts a task when its caller is dropped.
 struct AbortOnDrop(tokio::task::AbortHandle);
@@ -44,7 +49,7 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         meta: TxnMeta,
-        mut span: Span,
+        span: Span,
         program: &[u8],
     ) -> Result<Reply, Halt> {
         let declined = || Box::new(Reply::Declined);
@@ -53,25 +58,28 @@ impl Participant {
         let reads = [Read::Scan { span: span.clone(), limit: PIECE_PAIRS, reverse: false }];
         let reading = Reading { attempt: meta.attempt, reads: &reads, at, settled: at, skipped: &skipped };
         self.may_promise(view, at).await?;
-        let admission = self.admit(view, meta.attempt, |state| {
-            let unresolved = state.admit_read(&reading)?;
-            Ok((unresolved, state.vacant.at_border(&span, false, at, &state.recent)))
-        });
-        let (unresolved, vacancy) = admission.await?;
-        if let Some(vacancy) = vacancy {
-            span.start = vacancy.span.end;
-        }
+        let unresolved = self.admit(view, meta.attempt, |state| state.admit_read(&reading)).await?;
         let mut walk = Walk::new(self.engine.as_ref(), unresolved.as_deref(), span, at);
         let began = self.runtime.now();
         let (mut turn, mut pairs, mut is_accepted) = (began, 0, true);
+        let mut room = PIECE_VALUE_BYTES;
+        let mut untaken = None;
         while walk.resume().is_some() {
             let stepped = walk.step(|key, value| {
+                if room == 0 {
+                    untaken.get_or_insert_with(|| key.to_vec());
+                    return;
+                }
                 pairs += 1;
-                is_accepted = is_accepted && reduction.add(key, value).is_some();
+                is_accepted = is_accepted
+                    && match Envelope::parse(value) {
+                        None => reduction.add(key, value).is_some(),
+                        Some(row) => self.add_wide(reduction.as_mut(), key, row, &mut room).is_some(),
+                    };
             });
             stepped.map_err(|error| self.failed(error))?;
             let now = self.runtime.now();
-            if !is_accepted || pairs >= PIECE_PAIRS || reduction.is_full() || now >= began + PIECE_TIME {
+            if !is_accepted || room == 0 || pairs >= PIECE_PAIRS || reduction.is_full() || now >= began + PIECE_TIME {
                 break;
             }
             if now >= turn + SLICE {
@@ -82,6 +90,19 @@ impl Participant {
         self.still_whole(at)?;
         self.current(view.descriptor.generation)?;
         let output = is_accepted.then(|| reduction.finish()).flatten().ok_or_else(declined)?.into();
-        Ok(Reply::Reduced { output, pairs, resume: walk.resume().map(<[u8]>::to_vec) })
+        Ok(Reply::Reduced { output, pairs, resume: untaken.or_else(|| walk.resume().map(<[u8]>::to_vec)) })
+    }
+
+    /// Adds a row with the large values that the reduction needs, and takes their bytes from `room`. If one cannot be read, the
+    /// reduction declines, and the plain scan finds out why.
+    fn add_wide(&self, reduction: &mut dyn Reduction, key: &[u8], row: Envelope<'_>, room: &mut usize) -> Option<()> {
+        if !row.references().any(|reference| reduction.needs(reference.column)) {
+            return reduction.add(key, row.head);
+        }
+        let find = |reference| super::large_values::find(self.engine.as_ref(), key, reference).unwrap_or_default();
+        let row = row.with_values(|reference| reduction.needs(reference.column).then(|| find(reference))?);
+        reduction.add(key, &row)?;
+        *room = if reduction.is_full() { 0 } else { room.saturating_sub(row.len()) };
+        Some(())
     }
 }

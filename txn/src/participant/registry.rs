@@ -14,6 +14,7 @@ use crate::{Attempt, Compare, TxnId, Usage};
 use parking_lot::{Mutex, RwLock};
 use quorate_net::runtime::Runtime;
 use quorate_sort::IndirectSort;
+use quorate_storage::large_value::Reference;
 use quorate_storage::{DIRECTORY_RANGE, Engine, Keyspace, NodeId, ORACLE_RANGE, RangeId, Role, Span, StoreHandle};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -262,6 +263,11 @@ impl Participants {
         let mut samples = samples.flatten().unwrap_or_default();
         samples.indirect_sort_by(|one, other| one.key.cmp(&other.key));
         samples
+    }
+
+    /// A large value, if this node's engine has it. After a failure of the engine, the range's leader is asked.
+    pub(crate) fn local_value(&self, row_key: &[u8], reference: Reference) -> Option<bytes::Bytes> {
+        super::large_values::find(self.parts.engine.as_ref(), row_key, reference).unwrap_or_default()
     }
 
     /// Whether this node's engine holds a version of any key of `span`. Only the local engine is consulted.

@@ -111,7 +111,9 @@ impl Participant {
         let span = view.descriptor.span.clone();
         let content = self.read_apart(move |engine| merge::content(engine.view().as_ref(), &span, MOST_CONTENT_BYTES));
         let size = |op: &Op| match op {
-            Op::Put { keyspace: Keyspace::Data | Keyspace::History, key, value } => (key.len() + value.len()) as u64,
+            Op::Put { keyspace, key, value } if Keyspace::OF_ROWS.contains(keyspace) => {
+                (key.len() + value.len()) as u64
+            }
             _ => 0,
         };
         let bytes = content.await?.map(|content| content.iter().map(size).sum());

@@ -10,7 +10,7 @@ use crate::Compare;
 use crate::api::{LockTerms, RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};
 use crate::columns::{ReadSpan, Whole};
 use crate::commit::Message;
-use crate::lock::LockTable;
+use crate::lock::{LockTable, Reservation};
 use crate::oracle::CommitIds;
 use crate::record::Plan;
 use crate::reduce::Reduce;
@@ -281,7 +281,10 @@ impl Participant {
                 boxed(|| self.prepare_fast(&view, prepare, Some(&holding))).await
             }
             Request::Spill(prepare) => boxed(|| self.spill(&view, prepare)).await,
-            Request::Reserve(prepare, keys) => boxed(|| self.reserve(&view, prepare, keys)).await,
+            Request::Reserve(prepare, keys) => boxed(|| self.reserve(&view, prepare, Reservation::Keys(keys))).await,
+            Request::ReserveSpan(prepare, span) => {
+                boxed(|| self.reserve(&view, prepare, Reservation::Span(span))).await
+            }
             Request::Fill(record, versions) => boxed(|| self.fill(&view, record, versions)).await,
             Request::Split { key, right } => boxed(|| self.split(&view, key, right, false)).await,
             Request::Pin { key, right } => boxed(|| self.split(&view, key, right, true)).await,
@@ -289,6 +292,7 @@ impl Participant {
             Request::Unpin { .. } => Ok(Reply::Ok),
             Request::MayAbsorb(proposal) => boxed(|| self.may_absorb(&view, proposal)).await,
             Request::Absorb(offer) => boxed(|| self.absorb(&view, offer)).await,
+            Request::LargeValues(read_id, wanted) => boxed(|| self.large_values(&view, read_id, wanted)).await,
             Request::Changes(read) => boxed(|| self.changes(&view, read)).await,
             Request::Frontier { spans, upto } => Ok(self.frontier(&spans, upto)),
             Request::Discard { span, floor } => boxed(|| self.discard(&view, span, floor)).await,
@@ -373,6 +377,7 @@ fn is_well_formed(request: &Request) -> bool {
             })
         }
         Request::Reduce { span, .. } => span_ok(span),
+        Request::LargeValues(_, wanted) => wanted.iter().all(|(key, _)| fits(key)),
         Request::Changes(ReadChanges { spans, .. }) | Request::Frontier { spans, .. } => spans.iter().all(span_ok),
         Request::Discard { span, .. } => span_ok(span),
         Request::Refresh { spans, .. } => spans_ok(spans),
@@ -381,6 +386,12 @@ fn is_well_formed(request: &Request) -> bool {
                 && prepare.supersedes.is_none()
                 && fits(&prepare.part_key)
                 && keys.keys().all(fits)
+        }
+        Request::ReserveSpan(prepare, span) => {
+            prepare.writes.is_empty()
+                && prepare.supersedes.is_none()
+                && span.is_valid()
+                && [&prepare.part_key, &span.first, &span.last].into_iter().all(|key| fits(key))
         }
         Request::Fill(record, versions) => {
             fits(&record.part_key) && versions.rows.pairs().all(|(key, row)| fits(key) && mvcc::is_version(row))
@@ -425,6 +436,7 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
             })
         }
         Request::Reduce { span, .. } => range.covers(span),
+        Request::LargeValues(_, wanted) => wanted.iter().all(|(key, _)| range.contains(key)),
         Request::Changes(ReadChanges { spans, .. }) | Request::Frontier { spans, .. } => {
             spans.iter().all(|span| range.covers(span))
         }
@@ -453,6 +465,9 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
         Request::MayAbsorb(proposal) => range.start < proposal.key && proposal.key <= range.end,
         Request::Absorb(offer) => range.start < offer.sealed.span.start && offer.sealed.span.start <= range.end,
         Request::Reserve(prepare, keys) => range.contains(&prepare.part_key) && range.covers(&keys.span()),
+        Request::ReserveSpan(prepare, span) => {
+            [&prepare.part_key, &span.first, &span.last].into_iter().all(|key| range.contains(key))
+        }
         Request::Fill(record, versions) => range.contains(&record.part_key) && range.covers(&versions.rows.span()),
         Request::Ended { records } => records.iter().all(|record| range.contains(&record.part_key)),
     }

@@ -86,6 +86,7 @@ pub(super) struct Shared {
     write_memory: Arc<WriteMemory>,
     /// See [`Client::split_above`].
     pub(super) range_size: AtomicU64,
+    pub(super) inline_row_size: AtomicU64,
     scratch: Option<Arc<Scratch>>,
     observer: Option<Arc<dyn Observer>>,
 }
@@ -161,6 +162,7 @@ impl Client {
             sessions: AtomicU64::new(0),
             write_memory: Arc::new(WriteMemory::new(WRITE_MEMORY)),
             range_size: AtomicU64::new(RANGE_SIZE),
+            inline_row_size: AtomicU64::new(super::INLINE_ROW_SIZE),
             scratch: scratch.map(Arc::new),
             observer,
         });
@@ -361,6 +363,16 @@ impl Client {
     /// Memory for the writes of all open transactions of this gateway, in bytes; [`WRITE_MEMORY`] by default.
     pub fn limit_writes(&self, bytes: u64) {
         self.shared.write_memory.limit(bytes);
+    }
+
+    /// The limit of [`Client::limit_writes`].
+    pub fn write_limit(&self) -> u64 {
+        self.shared.write_memory.capacity()
+    }
+
+    /// Sets the bytes of keys beyond which a large commit reserves spans, even if the keys fit into memory.
+    pub fn limit_exact_keys(&self, bytes: u64) {
+        self.shared.write_memory.limit_exact_keys(bytes);
     }
 
     /// The bytes that count against [`Client::limit_writes`] now.

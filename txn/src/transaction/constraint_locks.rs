@@ -4,9 +4,12 @@
 //!   READ COMMITTED            takes firm locks, and waits for the writers of the rows that it depends on
 //!   stricter, first attempt   takes none: its reads imply them, and its commit yields to the holder of a firm lock
 //!   stricter, run again       takes them, so that it waits for such a holder
+//!   any, with very many       takes no more, since a load would need memory for each row
 //! ```
 
+use super::get_many::Values;
 use super::handle::Transaction;
+use super::large_values::is_wide;
 use super::options::Isolation;
 use super::read::{check_key, misfit};
 use super::request::Lock;
@@ -71,35 +74,62 @@ impl Transaction {
         self.with_terms(LockTerms { keep, ..LockTerms::ORDINARY })
     }
 
-    /// Waits for locks on `keys`, and returns their newest values under the transaction's own writes. S stays, and the commit does not
-    /// validate these reads.
+    /// Waits for locks on `keys`, and returns an empty value for each that exists then, under the transaction's own writes. S stays,
+    /// and the commit does not validate these reads.
     ///
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
     pub async fn lock_newest(&mut self, keys: &[Vec<u8>], mode: LockMode, keep: KeepLocks) -> Result<NewestValues> {
-        self.lock_unwritten(keys, mode, LockTerms { keep, ..LockTerms::ORDINARY }).await
+        self.lock_unwritten(keys, mode, LockTerms { keep, ..LockTerms::ORDINARY }, Values::PRESENCE).await
     }
 
-    async fn lock_unwritten(&mut self, keys: &[Vec<u8>], mode: LockMode, terms: LockTerms) -> Result<NewestValues> {
-        let own = keys.iter().map(|key| self.overlay.get_before(key, self.sees)).collect::<Result<Vec<_>>>()?;
+    /// Like [`Transaction::lock_newest`], but returns the values, and keeps no lock.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    #[crate::boxed]
+    pub async fn read_newest(&mut self, keys: &[Vec<u8>]) -> Result<NewestValues> {
+        let terms = LockTerms { keep: KeepLocks::Nothing, ..LockTerms::ORDINARY };
+        let mut newest = self.lock_unwritten(keys, LockMode::KeyShare, terms, Values::All).await?;
+        if newest.values.iter().flatten().any(is_wide) {
+            self.attach_to_rows(keys, &mut newest.values, &None, Values::All).await?;
+        }
+        Ok(newest)
+    }
+
+    async fn lock_unwritten(
+        &mut self,
+        keys: &[Vec<u8>],
+        mode: LockMode,
+        terms: LockTerms,
+        shown: Values,
+    ) -> Result<NewestValues> {
+        let own = keys.iter().map(|key| Ok(self.overlay.get_before(key, self.sees)?.map(|value| shown.of(value))));
+        let own = own.collect::<Result<Vec<_>>>()?;
         let unwritten = (0..keys.len()).filter(|at| own[*at].is_none()).collect();
         let NewestValues { values, is_newer } =
-            self.with_terms(terms).lock_stored(keys, unwritten, Some((mode, LockWait::Wait))).await?;
+            self.with_terms(terms).lock_stored(keys, unwritten, Some((mode, LockWait::Wait)), shown).await?;
         let values = own.into_iter().zip(values).map(|(own, stored)| own.unwrap_or(stored)).collect();
         Ok(NewestValues { values, is_newer })
     }
 
     /// Locks and reads the keys at the indexes `wanted`.
     #[crate::boxed]
-    async fn lock_stored(&mut self, keys: &[Vec<u8>], mut wanted: Vec<usize>, lock: Lock) -> Result<NewestValues> {
+    async fn lock_stored(
+        &mut self,
+        keys: &[Vec<u8>],
+        mut wanted: Vec<usize>,
+        lock: Lock,
+        shown: Values,
+    ) -> Result<NewestValues> {
         self.check_open()?;
         keys.iter().try_for_each(|key| check_key(key))?;
         let mut newest = NewestValues { values: vec![None; keys.len()], is_newer: false };
         while !wanted.is_empty() {
-            let found;
-            (found, wanted) = self.get_from_ranges(keys, &wanted, lock).await?;
-            for (asked, rows) in found {
+            let round = self.get_from_ranges(keys, &wanted, lock).await?;
+            wanted = round.missing;
+            for (asked, rows) in round.found {
                 self.granted(&rows)?;
                 // The transaction commits after the writers that it has waited for.
                 self.drawn.take_if(|drawn| rows.newest >= Some(drawn.commit_id));
@@ -109,7 +139,7 @@ impl Transaction {
                 }
                 for (at, result) in asked.into_iter().zip(rows.results) {
                     let ReadResult::Value(value) = result else { return Err(misfit(Some(&result))) };
-                    newest.values[at] = value.map(Bytes::from);
+                    newest.values[at] = shown.of(value.map(Bytes::from));
                 }
             }
         }
@@ -128,7 +158,7 @@ impl Transaction {
     pub(super) async fn upgrade_written(&mut self, keys: &[Vec<u8>], lock: Lock) -> Result<()> {
         let written =
             (0..keys.len()).filter(|at| self.overlay.has(&keys[*at]) && !self.is_private(&keys[*at])).collect();
-        self.lock_stored(keys, written, lock).await.map(drop)
+        self.lock_stored(keys, written, lock, Values::PRESENCE).await.map(drop)
     }
 
     /// The columns of a read of a key's existence, which implies `lock` unless the transaction takes that itself.
@@ -155,13 +185,9 @@ impl Transaction {
     /// As [`Transaction::get`].
     #[crate::boxed]
     pub async fn lock_implied_parents(&mut self, rows: &[Vec<u8>]) -> Result<()> {
-        if self.has_lock_rules() && !self.changes_catalog {
-            self.lock_unwritten(
-                rows,
-                LockMode::KeyShare,
-                LockTerms { class: LockClass::Implied, ..LockTerms::ORDINARY },
-            )
-            .await?;
+        if self.has_lock_rules() && !self.changes_catalog && self.has_room_for_locks() {
+            let terms = LockTerms { class: LockClass::Implied, ..LockTerms::ORDINARY };
+            self.lock_unwritten(rows, LockMode::KeyShare, terms, Values::PRESENCE).await?;
         }
         Ok(())
     }
@@ -172,8 +198,9 @@ impl Transaction {
     /// As [`Transaction::get`].
     #[crate::boxed]
     pub async fn guard_entries(&mut self, guards: &[Vec<u8>], extent: Extent) -> Result<()> {
-        if self.options.isolation == Isolation::ReadCommitted || self.is_again() {
-            self.lock_unwritten(guards, LockMode::NoKeyUpdate, LockTerms { extent, ..LockTerms::ORDINARY }).await?;
+        if (self.options.isolation == Isolation::ReadCommitted || self.is_again()) && self.has_room_for_locks() {
+            let terms = LockTerms { extent, ..LockTerms::ORDINARY };
+            self.lock_unwritten(guards, LockMode::NoKeyUpdate, terms, Values::PRESENCE).await?;
         } else if self.has_lock_rules() {
             let columns = self.implying(ImpliedLock::Guard(extent));
             guards.iter().for_each(|guard| self.depend_on(guard, &columns));

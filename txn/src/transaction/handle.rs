@@ -94,6 +94,7 @@ pub struct Transaction {
     /// A cache of the rows read from their ranges.
     pub(super) known: Known,
     pub(super) gaps: Gaps,
+    pub(super) large_reads: super::large_values::LargeReads,
     pub(super) requests: super::scan_many::RequestCounter,
     /// A row that was read before it was applied.
     pub(super) speculated: Option<Speculated>,
@@ -116,6 +117,8 @@ pub struct Transaction {
     pub(super) lock_requests: u32,
     /// How often the running scan has moved S and begun its page again.
     pub(super) rescans: u8,
+    /// The most keys in the next round of gets, judged by the sizes of the last one's values.
+    pub(super) get_width: usize,
     /// The number of lock requests made before S was chosen (READ COMMITTED only).
     pub(super) locks_at_read_id: u32,
     /// Whether rows were locked to keep others out, not only to be written.
@@ -170,6 +173,7 @@ impl Transaction {
             sees: NEWEST,
             known: Known::default(),
             gaps: Gaps::default(),
+            large_reads: Default::default(),
             requests: Default::default(),
             speculated: None,
             reads: ReadSet::default(),
@@ -181,6 +185,7 @@ impl Transaction {
             progress: OnceLock::new(),
             lock_requests: 0,
             rescans: 0,
+            get_width: usize::MAX,
             locks_at_read_id: 0,
             keeps_out: false,
             former_holder: TxnId(0),

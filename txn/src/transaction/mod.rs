@@ -24,6 +24,7 @@
 //! A statement reads the state in which it began (`statement`).
 //!
 //! A long scan may be filtered and aggregated by the leaseholders (`reduce`). Many short ones share their requests (`scan_many`).
+//! The values of many keys come in parts of a bounded size (`get_many`). Large values are attached last (`large_values`).
 //!
 //! A row that many lock one after the other may be read before it is applied (`speculation`).
 //!
@@ -51,10 +52,12 @@ mod cut;
 mod deferred;
 mod detached;
 mod gaps;
+mod get_many;
 mod handle;
 mod journal;
 mod known;
 mod large;
+mod large_values;
 mod memory;
 mod named;
 mod nearby;
@@ -70,6 +73,8 @@ mod recheck;
 mod reduce;
 mod release;
 mod request;
+mod reserver;
+mod runs;
 mod scan_many;
 mod snapshot;
 mod speculation;
@@ -83,7 +88,10 @@ pub use client::{Client, Setup, WRITE_MEMORY};
 pub use constraint_locks::NewestValues;
 pub use cut::MOST_WRITE_BYTES;
 pub use detached::{Detach, Finish};
+pub use get_many::PART_BYTES;
 pub use handle::Transaction;
+pub use large_values::INLINE_ROW_SIZE;
+pub(crate) use large_values::{fitting, lacking_bytes};
 pub use named::{Barrier, Claim, Gate, Keeper, Scope, Sharing};
 pub(crate) use named::{Gates, Links, Passed};
 pub use nearby::CATALOG_TRUSTED;

@@ -1,19 +1,17 @@
 //! Reads of a transaction: from the overlay, from its cache of rows, or from the leaseholders at S.
 
+use super::get_many::PART_BYTES;
 use super::handle::{Locked, Transaction};
+use super::large_values::is_wide;
 use super::options::{Isolation, Page, Scan};
 use super::reads::MOST_SPANS;
-use super::request::{Lock, Rows};
+use super::request::Lock;
 use crate::Columns;
 use crate::api::{Blob, KeepLocks, LockWait, Read, ReadResult};
 use crate::error::{Error, Result};
-use crate::router::{Route, waves};
 use bytes::Bytes;
-use futures::future::try_join_all;
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::{RangeId, Span};
-use std::collections::BTreeMap;
-use std::sync::Arc;
 
 impl Transaction {
     /// The value of `key`, as of S and own writes.
@@ -30,6 +28,16 @@ impl Transaction {
     /// As [`Transaction::get`].
     #[crate::boxed]
     pub async fn get_columns(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
+        let mut value = self.get_stored(key, lock, columns).await?;
+        if let Some(row) = &mut value
+            && is_wide(row)
+        {
+            self.attach_to_row(key, row, columns).await?;
+        }
+        Ok(value)
+    }
+
+    async fn get_stored(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
         self.check_open()?;
         check_key(key)?;
         self.make_room().await?;
@@ -72,39 +80,6 @@ impl Transaction {
         }
     }
 
-    /// The values of `keys`, in their order: one request per range, many at once. With [`LockWait::SkipLocked`] a locked
-    /// row shows as absent.
-    ///
-    /// # Errors
-    /// As [`Transaction::get`].
-    pub async fn get_many(&mut self, keys: Vec<Vec<u8>>, lock: Lock) -> Result<Vec<Option<Bytes>>> {
-        self.get_many_columns(&keys, lock, &None).await
-    }
-
-    /// Like [`Transaction::get_many`], but changes of other columns than these cause no conflict.
-    ///
-    /// # Errors
-    /// As [`Transaction::get`].
-    #[crate::boxed]
-    pub async fn get_many_columns(
-        &mut self,
-        keys: &[Vec<u8>],
-        lock: Lock,
-        columns: &Columns,
-    ) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, lock, columns, true).await
-    }
-
-    /// Like [`Transaction::get_many_columns`], but without locks and without validation at commit (see
-    /// [`Scan::looks_only`]).
-    ///
-    /// # Errors
-    /// As [`Transaction::get`].
-    #[crate::boxed]
-    pub async fn look_at_many(&mut self, keys: &[Vec<u8>], columns: &Columns) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, None, columns, false).await
-    }
-
     /// Whether one scan of their range finds nothing at or between `keys`, which ascend. If so, the caller must write
     /// all of them or undo its statement, and the commit relies on their absence. If not, they have to be read one by
     /// one.
@@ -123,7 +98,7 @@ impl Transaction {
         if !stored.is_some_and(|(covered, pairs)| covered == span && pairs.is_empty()) {
             return Ok(false);
         }
-        if self.overlay.iter(&span, false).next().is_some() {
+        if self.overlay.may_overlap(&span) {
             for key in keys {
                 if self.overlay.get(key)?.is_some() {
                     return Ok(false);
@@ -143,107 +118,6 @@ impl Transaction {
         Ok(true)
     }
 
-    pub(super) async fn read_many(
-        &mut self,
-        keys: &[Vec<u8>],
-        lock: Lock,
-        columns: &Columns,
-        holds: bool,
-    ) -> Result<Vec<Option<Bytes>>> {
-        self.check_open()?;
-        self.make_room().await?;
-        self.bound_reads();
-        let lock = if self.postponed.is_some() { self.postpone(keys, lock).await? } else { lock };
-        if self.needs_upgrade(lock) {
-            self.upgrade_written(keys, lock).await?;
-        }
-        let mut values: Vec<Option<Bytes>> = vec![None; keys.len()];
-        let mut missing = Vec::with_capacity(keys.len());
-        for (at, key) in keys.iter().enumerate() {
-            check_key(key)?;
-            if let Some(value) = self.overlay.get_before(key, self.sees)? {
-                values[at] = value;
-            } else if let Some(value) = self.known(key, lock) {
-                if holds {
-                    self.note_point(key, value.as_ref(), lock, columns);
-                }
-                values[at] = value;
-            } else {
-                missing.push(at);
-            }
-        }
-        self.known.reserve(missing.len());
-        while !missing.is_empty() {
-            let (found, moved) = self.get_from_ranges(keys, &missing, lock).await?;
-            found.iter().try_for_each(|(_, rows)| self.granted(rows))?;
-            self.drawn = found.iter().find_map(|(_, rows)| rows.drawn).or(self.drawn);
-            if let Some(newest) = found.iter().filter_map(|(_, rows)| rows.newest).max()
-                && !self.overtaken(newest, found.len() == 1).await?
-            {
-                continue;
-            }
-            missing = moved;
-            for (asked, rows) in found {
-                self.count_locks(asked.iter().map(|at| keys[*at].as_slice()), lock);
-                for (at, result) in asked.into_iter().zip(rows.results) {
-                    let ReadResult::Value(value) = result else { return Err(misfit(Some(&result))) };
-                    values[at] = value.map(Bytes::from);
-                    self.keep(&keys[at], values[at].as_ref(), lock);
-                    if holds {
-                        self.note_point(&keys[at], values[at].as_ref(), lock, columns);
-                    }
-                }
-            }
-        }
-        Ok(values)
-    }
-
-    /// Asks each range for its share of the keys at the indexes `wanted`; also returns those whose range has moved.
-    pub(super) async fn get_from_ranges(
-        &mut self,
-        keys: &[Vec<u8>],
-        wanted: &[usize],
-        lock: Lock,
-    ) -> Result<(Vec<(Vec<usize>, Rows)>, Vec<usize>)> {
-        let mut by_range: BTreeMap<RangeId, (Arc<Route>, Vec<usize>)> = BTreeMap::new();
-        let mut rest = wanted;
-        while let [first, later @ ..] = rest {
-            let route = self.client.router().locate(&keys[*first]).await?;
-            let inside = later.iter().take_while(|at| route.descriptor.span.contains(&keys[**at])).count();
-            let asked;
-            (asked, rest) = rest.split_at(1 + inside);
-            by_range.entry(route.descriptor.id).or_insert_with(|| (route, Vec::new())).1.extend_from_slice(asked);
-        }
-        for (range, (_, asked)) in &by_range {
-            for at in asked {
-                self.note_key_lock(*range, &keys[*at], lock);
-            }
-        }
-        let gets = |asked: &[usize]| asked.iter().map(|&at| Read::Get { key: keys[at].clone() }).collect();
-        let (mut found, mut moved) = (Vec::new(), Vec::new());
-        let mut take = |(asked, rows): (Vec<usize>, Option<Rows>)| match rows {
-            Some(rows) => found.push((asked, rows)),
-            None => moved.extend(asked),
-        };
-        if by_range.len() == 1
-            && let Some((_, (route, asked))) = by_range.pop_first()
-        {
-            let rows = self.send_only_read(&route, &|| gets(&asked), lock, false).await?;
-            take((asked, rows));
-        } else {
-            self.fix_start().await?;
-            let this = &*self;
-            let read = |(route, asked): (Arc<Route>, Vec<usize>)| async move {
-                let rows = this.send_read(&route, &|| gets(&asked), lock, false).await?;
-                Ok::<_, Error>((asked, rows))
-            };
-            for wave in waves(by_range.into_values().collect()) {
-                try_join_all(wave.into_iter().map(read)).await?.into_iter().for_each(&mut take);
-            }
-        }
-        Ok((found, moved))
-    }
-
     /// The first pairs of a span, as of S and own writes; see [`Page::resume`] for the rest.
     ///
     /// # Errors
@@ -257,7 +131,8 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn scan_columns(&mut self, scan: Scan, columns: &Columns) -> Result<Page> {
+    pub async fn scan_columns(&mut self, mut scan: Scan, columns: &Columns) -> Result<Page> {
+        self.large_reads.limit_page(&mut scan);
         self.check_open()?;
         for bound in [&scan.span.start, &scan.span.end] {
             // A bound may be a key plus a zero byte.
@@ -272,6 +147,7 @@ impl Transaction {
         let mut hidden = 0usize;
         // A scan that has stepped over many deletions in memory looks further ahead for more.
         let mut passed = 0usize;
+        let mut bytes = 0;
         if limit == Some(0) {
             return Ok(Page { pairs, resume: (rest.start < rest.end).then_some(rest) });
         }
@@ -297,12 +173,19 @@ impl Transaction {
                 pairs.append(&mut merged);
                 break;
             }
+            if rest.start < rest.end {
+                bytes += size_of_pairs(&merged);
+            }
             pairs.append(&mut merged);
-            if limit.is_none() && !pairs.is_empty() {
+            if limit.is_none() && !pairs.is_empty() || bytes >= PART_BYTES {
                 break;
             }
         }
-        Ok(Page { pairs, resume: (rest.start < rest.end).then_some(rest) })
+        let mut page = Page { pairs, resume: (rest.start < rest.end).then_some(rest) };
+        if page.pairs.iter().any(|(_, row)| is_wide(row)) {
+            self.attach_to_pages(std::slice::from_ref(&scan), std::slice::from_mut(&mut page), columns).await?;
+        }
+        Ok(page)
     }
 
     /// Scans the first range of `rest`, and returns the part covered and its stored pairs. `None` if the range or S has
@@ -353,7 +236,7 @@ impl Transaction {
     }
 
     /// The row of `key`, if it was read at this S and is locked as wanted.
-    fn known(&self, key: &[u8], lock: Lock) -> Option<Option<Bytes>> {
+    pub(super) fn known(&self, key: &[u8], lock: Lock) -> Option<Option<Bytes>> {
         if self.is_deferred() {
             return None;
         }
@@ -363,7 +246,7 @@ impl Transaction {
         self.known.get(key, self.read_id, lock.map(|(mode, _)| mode))
     }
 
-    fn keep(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock) {
+    pub(super) fn keep(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock) {
         if shows_all(lock) {
             // A write must tell the range of itself, even under a lock that is strong enough.
             let is_kept = !self.terms.is_lock_only && (value.is_none() || self.terms.keep == KeepLocks::All);
@@ -377,7 +260,7 @@ impl Transaction {
         }
     }
 
-    fn note_key_lock(&mut self, range: RangeId, key: &[u8], lock: Lock) {
+    pub(super) fn note_key_lock(&mut self, range: RangeId, key: &[u8], lock: Lock) {
         let is_inside = |locked: &Locked| locked.span.contains(key);
         if lock.is_some() && self.locker.is_some() && self.locked.get(&range).is_some_and(is_inside) {
             self.lock_requests += 1;
@@ -409,7 +292,7 @@ impl Transaction {
         }
     }
 
-    fn note_point(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock, columns: &Columns) {
+    pub(super) fn note_point(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock, columns: &Columns) {
         if value.is_none() && !shows_all(lock) {
             return;
         }
@@ -452,6 +335,10 @@ impl Transaction {
     pub(super) fn notes_reads(&self) -> bool {
         self.options.isolation == Isolation::Serializable && !self.options.read_only
     }
+}
+
+pub(super) fn size_of_pairs(pairs: &[(Bytes, Bytes)]) -> usize {
+    pairs.iter().map(|(key, value)| key.len() + value.len()).sum()
 }
 
 /// Refuses a key that no range stores.

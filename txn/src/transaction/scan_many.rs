@@ -11,9 +11,12 @@
 //! Invariant: the page of the first span has a pair unless that span is exhausted, so a caller that asks again makes
 //! progress.
 
+use super::get_many::{PART_BYTES, Values};
 use super::handle::Transaction;
+use super::known::LONGEST;
+use super::large_values::is_wide;
 use super::options::{Page, Scan};
-use super::read::{after_last, before, behind, check_key, misfit, shows_all};
+use super::read::{after_last, before, behind, check_key, misfit, shows_all, size_of_pairs};
 use super::reads::MOST_SPANS;
 use super::request::{Lock, Rows};
 use crate::Columns;
@@ -25,12 +28,14 @@ use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, RangeId, Span};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 /// Maximum spans in one request, which a leaseholder admits under one hold of its mutex.
 const SPANS_PER_REQUEST: usize = 1_024;
 /// Maximum ranges asked in one round; each may answer with a megabyte.
 const RANGES_PER_ROUND: usize = 32;
+/// Bytes after which the further pages of a batch stay unread.
+const MAX_BATCH_BYTES: usize = 2 * PART_BYTES;
 
 /// Counts the read requests of a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -81,9 +86,13 @@ impl Transaction {
         if scans.len() > 1 && shows_all(first.lock) && self.client.version().has(Feature::BatchedReads) {
             let is_wanted = |at: &usize| pages[*at].resume.is_some() && scans[*at].limit != Some(0);
             let mut open: Vec<usize> = (0..scans.len()).filter(is_wanted).collect();
-            while !open.is_empty() {
-                open = self.scan_round(scans, &open, &mut pages, columns).await?;
+            let mut room = MAX_BATCH_BYTES;
+            while !open.is_empty() && room > 0 {
+                open = self.scan_round(scans, &open, &mut pages, &mut room, columns).await?;
             }
+        }
+        if pages.iter().flat_map(|page| &page.pairs).any(|(_, row)| is_wide(row)) {
+            self.attach_to_pages(scans, &mut pages, columns).await?;
         }
         if pages[0].pairs.is_empty()
             && let Some(span) = pages[0].resume.take()
@@ -100,6 +109,7 @@ impl Transaction {
         scans: &[Scan],
         open: &[usize],
         pages: &mut [Page],
+        room: &mut usize,
         columns: &Columns,
     ) -> Result<Vec<usize>> {
         let lock = scans[0].lock;
@@ -122,10 +132,15 @@ impl Transaction {
             }
             for (part, result) in parts.into_iter().zip(rows.results) {
                 let ReadResult::Pairs { pairs, resume } = result else { return Err(misfit(Some(&result))) };
+                if *room == 0 && part.at > 0 {
+                    break;
+                }
                 let scan = Scan { span: part.span, lock, ..scans[part.at] };
+                let known = pages[part.at].pairs.len();
                 if self.extend_page(&mut pages[part.at], &scan, (pairs, resume), part.at, columns)? {
                     again.push(part.at);
                 }
+                *room = room.saturating_sub(size_of_pairs(&pages[part.at].pairs[known..]));
             }
         }
         again.sort_unstable();
@@ -162,7 +177,7 @@ impl Transaction {
         Ok(by_range.into_values().collect())
     }
 
-    /// The answers of the ranges, and the indexes of the scans whose range has moved.
+    /// The answers of the ranges, and the indexes of the scans whose range has moved or was not asked for lack of room.
     async fn send_parts(
         &mut self,
         scans: &[Scan],
@@ -181,9 +196,13 @@ impl Transaction {
             take((parts, rows));
         }
         self.fix_start().await?;
-        let this = &*self;
+        let (this, received) = (&*self, &AtomicUsize::new(0));
         let send = |(route, parts): (Arc<Route>, Vec<Part>)| async move {
+            if received.load(Relaxed) >= MAX_BATCH_BYTES && parts[0].at > 0 {
+                return Ok((parts, None));
+            }
             let rows = this.send_read(&route, &|| parts.iter().map(read).collect(), lock, false).await?;
+            received.fetch_add(rows.as_ref().map_or(0, Rows::bytes), Relaxed);
             Ok::<_, Error>((parts, rows))
         };
         for wave in waves(requests) {
@@ -233,13 +252,14 @@ impl Transaction {
         self.known.start_anew(rows);
     }
 
-    /// Reads and locks in one batch the keys that will be asked for one by one; they enter the read set only then.
+    /// Reads and locks in one batch the keys that will be asked for one by one; they enter the read set only then. A value
+    /// that is too long for the cache comes back empty.
     ///
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
     pub async fn read_ahead(&mut self, keys: &[Vec<u8>], lock: Lock) -> Result<Vec<Option<bytes::Bytes>>> {
-        self.read_many(keys, lock, &None, false).await
+        self.read_many(keys, lock, &None, false, Values::UpTo(LONGEST)).await
     }
 
     /// Whether a table scan instead of `keys` lookups adds no conflicts: the transaction does not validate its reads,

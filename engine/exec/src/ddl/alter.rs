@@ -1,6 +1,7 @@
 //! ALTER TABLE and ALTER INDEX.
 
 use super::build::{self, Rows};
+use super::bulk::BulkWriter;
 use super::closing::is_constant;
 use super::writer::Writer;
 use super::{constraint, create, definition, drop, object, owner, publication};
@@ -246,6 +247,7 @@ async fn add_column(
             }
             row.insert(place, value);
             let (key, value) = after.row_pair(&row);
+            let value = crate::dml::detached(writer.context.client, &key, &value)?.unwrap_or(value);
             writer.context.txn.put(key, value);
         }
     }
@@ -383,7 +385,8 @@ async fn drop_constraint(writer: &mut Writer<'_, '_>, id: TableId, name: &str, c
 pub async fn set_not_null(writer: &mut Writer<'_, '_>, id: TableId, column: ColumnId) -> Result<()> {
     let before = writer.table(id)?;
     let place = before.place(column).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
-    let layout = TableLayout::new(before.clone());
+    // A large value is not NULL.
+    let layout = TableLayout::new(before.clone()).loading(|_, _| false);
     let mut rows = Rows::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
         if page.iter().any(|row| row[place].is_null()) {
@@ -421,7 +424,7 @@ async fn convert_rows(
     publication::refuse_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
     let (old, new) = (TableLayout::new(before.clone()), TableLayout::new(Arc::new(table.clone())));
-    let mut rows = Rows::new(writer, &old);
+    let (mut rows, mut bulk) = (Rows::new(writer, &old), BulkWriter::new(&new));
     while let Some(page) = rows.next(writer).await? {
         let mut changes: Vec<(Row, Row)> = page.into_iter().map(|row| (row.clone(), row)).collect();
         // USING is the statement's own expression; generated columns and checks are the owner's.
@@ -441,8 +444,9 @@ async fn convert_rows(
         for link in &convert.foreign_keys {
             check_children(writer.context, link, &converted).await?;
         }
-        build::write_rows(writer, &new, converted).await?;
+        build::write_rows(writer, &mut bulk, converted).await?;
     }
+    bulk.finish(writer.context.client).await?;
     writer.put_table(table).await
 }
 

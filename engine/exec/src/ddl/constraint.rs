@@ -46,7 +46,7 @@ pub async fn validate_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, k
     let child = writer.table(child)?;
     let catalog = writer.view.clone();
     let link = ForeignKeyLink::of_child(&catalog, &child, key)?;
-    let layout = TableLayout::new(child.clone());
+    let layout = TableLayout::new(child.clone()).loading(|place, _| link.child_columns.contains(&place));
     let is_suspended = key.suspended || link.parent.referenced_by.iter().any(|it| it.suspended);
     let is_enforced = !is_suspended && is_enforced(writer, &child).await?;
     let mut rows = if is_enforced { Rows::unvalidated(&layout) } else { Rows::new(writer, &layout) };
@@ -88,7 +88,8 @@ pub async fn add_check(writer: &mut Writer<'_, '_>, table: TableId, check: &NewC
 
 async fn validate_check(writer: &mut Writer<'_, '_>, table: TableId, name: &str, condition: &Expr) -> Result<()> {
     let table = writer.table(table)?;
-    let layout = TableLayout::new(table.clone());
+    let read = quorate_planner::plan::logical::columns_of(condition);
+    let layout = TableLayout::new(table.clone()).loading(|place, _| read.contains(&place));
     let writer = &mut *writer.as_owner(ObjectClass::Table, table.id.0)?;
     let mut rows =
         if is_enforced(writer, &table).await? { Rows::unvalidated(&layout) } else { Rows::new(writer, &layout) };

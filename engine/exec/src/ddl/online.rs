@@ -10,7 +10,8 @@
 //! CONCURRENTLY for all, otherwise for those at READ COMMITTED. So every row has its entry after step 2: a batch wrote it
 //! for an old row, the writer for a changed one.
 //!
-//! The keys of a unique index are looked up only after a batch has failed, as in `build`.
+//! The keys of a unique index are not looked up at first: the index is new, so a duplicate key makes the commit of its batch
+//! fail. The retry looks the keys up, and finds the duplicate.
 //!
 //! If the statement fails or its client disconnects, the index is dropped. If the node is lost, the index stays, not
 //! ready: `\d` shows it as invalid, and it can be dropped. CREATE INDEX IF NOT EXISTS resumes the build.
@@ -18,7 +19,8 @@
 //! REINDEX builds a second index in the same way, which takes the place of the first in step 3.
 
 use super::apart::{MovedComments, change_table, change_with_comments};
-use super::build::{LOOKUPS, compute, not_unique, write_unread};
+use super::build::{LOOKUPS, compute, not_unique};
+use super::bulk::{Entries, chunk_bytes};
 use crate::Row;
 use crate::catalog::{GATE_OF_WRITES, store};
 use crate::dml::{TableLayout, are_new};
@@ -43,14 +45,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio_util::task::AbortOnDropHandle;
 
-/// Limits of a batch on a quiet table, in rows and in bytes of entries. Writers of its rows wait while it commits.
+/// Maximum rows of a batch on a quiet table; it also ends at [`chunk_bytes`]. Writers of its rows wait while it commits.
 const LARGE_BATCH: u64 = 160 << 10;
-const BATCH_BYTES: usize = 32 << 20;
 /// Up to this many rows, a batch validates only its rows and not the gaps between them, so inserts do not conflict with
 /// it.
 const SMALL_BATCH: u64 = 4_000;
-/// Bytes of rows whose entries are checked and sorted at a time.
-const SORTED_BYTES: usize = 3 << 20;
+/// Maximum bytes of rows that wait for the check of their unique keys.
+const UNCHECKED_BYTES: usize = 4 << 20;
+/// The number of rows whose index values are computed at a time. A batch may end before the last of them.
+const COMPUTED_ROWS: usize = 64;
 
 /// Builds an index. `table` is the descriptor that the statement was planned with.
 ///
@@ -314,33 +317,50 @@ impl Filler<'_> {
     ) -> Result<(Transaction, BackfillBatch, Option<Span>), Failed> {
         let options = TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() };
         let mut txn = client.begin(options).await?;
-        let (mut rest, mut count, mut bytes) = (Some(span.clone()), 0, 0);
+        let catalog = env.facts.catalog.clone();
+        let mut entries = Entries::new(client, self.layout, Some(0));
+        let (mut rest, mut room) = (Some(span.clone()), chunk_bytes(client));
         let (mut keys, mut rows) = (Vec::new(), Vec::new());
-        let (mut unwritten, mut held) = (0, 0);
-        while let Some(next) = rest.take_if(|_| count < size && bytes < BATCH_BYTES) {
+        let (mut count, mut unchecked, mut held) = (0, 0, 0);
+        'pages: while let Some(next) = rest.take_if(|_| count < size) {
             let limit = (size <= SMALL_BATCH).then_some(size - count);
-            let Page { mut pairs, resume } = txn.scan(Scan { limit, looks_only: true, ..Scan::all(next) }).await?;
-            self.job.read(pairs.len());
-            (rest, count) = (resume, count + pairs.len() as u64);
+            let scan = Scan { limit, looks_only: true, ..Scan::all(next) };
+            let Page { mut pairs, resume } = txn.loading(&self.layout.loaded).scan(scan).await?;
+            rest = resume;
             if let ([(key, value)], 1) = (pairs.as_mut_slice(), size) {
                 // The lock keeps the row unchanged. It is the transaction's first read, so it sees the newest state.
                 match txn.get(key, Some((LockMode::Update, LockWait::Wait))).await? {
                     Some(newest) => *value = newest,
-                    None => pairs.clear(),
+                    None => break,
                 }
             }
-            for (key, value) in pairs {
-                interrupt::turn(8).await?;
-                rows.push(self.layout.decode(&value)?);
-                unwritten += value.len();
-                keys.extend((count <= SMALL_BATCH).then(|| Span::point(&key)));
-            }
-            if unwritten >= SORTED_BYTES {
-                bytes += self.write(&mut txn, env, std::mem::take(&mut rows), &mut held).await?;
-                unwritten = 0;
+            for pairs in pairs.chunks(COMPUTED_ROWS) {
+                let mut decoded =
+                    pairs.iter().map(|(_, value)| self.layout.decode(value)).collect::<Result<Vec<Row>>>()?;
+                compute(env, &catalog, self.layout, &self.bound, &mut decoded).await?;
+                for ((key, value), row) in pairs.iter().zip(decoded) {
+                    if entries.batch.memory() >= room {
+                        rest = Some(Span::new(key.to_vec(), span.end.clone()));
+                        break 'pages;
+                    }
+                    count += 1;
+                    keys.extend((count <= SMALL_BATCH).then(|| Span::point(key)));
+                    entries.add(&row).await?;
+                    held += u64::from(self.index.holds(&row));
+                    if self.index.unique && self.index.holds(&row) {
+                        unchecked += value.len() + size_of_val(row.as_slice());
+                        rows.push(row);
+                    }
+                    if entries.is_full() || unchecked >= UNCHECKED_BYTES {
+                        room = room.saturating_sub(entries.batch.memory());
+                        unchecked = 0;
+                        self.write(&mut txn, std::mem::take(&mut rows), std::mem::take(&mut entries.batch)).await?;
+                    }
+                }
             }
         }
-        self.write(&mut txn, env, rows, &mut held).await?;
+        self.job.read(count as usize);
+        self.write(&mut txn, rows, entries.batch).await?;
         let span = Span::new(span.start, rest.as_ref().map_or(span.end, |rest| rest.start.clone()));
         for relied in if count <= SMALL_BATCH { keys } else { vec![span.clone()] } {
             txn.must_stay_valid(relied, &self.columns);
@@ -348,32 +368,12 @@ impl Filler<'_> {
         Ok((txn, BackfillBatch { rows: count as usize, held, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
     }
 
-    /// Buffers the entries of rows, and adds the rows that have any to `held`; returns the bytes of the entries.
-    async fn write(
-        &self,
-        txn: &mut Transaction,
-        env: &mut Env,
-        mut rows: Vec<Row>,
-        held: &mut u64,
-    ) -> Result<usize, Failed> {
-        let catalog = env.facts.catalog.clone();
-        compute(env, &catalog, self.layout, &self.bound, &mut rows).await?;
-        rows.retain(|row| self.index.holds(row));
-        *held += rows.len() as u64;
-        let (mut entries, mut pair) = (WriteBatch::default(), Default::default());
-        for row in &rows {
-            if self.index.set_entry(&mut pair, &self.layout.primary, row) {
-                entries.push(&pair.0, Some(&pair.1));
-            } else {
-                interrupt::turn(self.index.steps(row).max(64)).await?;
-                self.layout.each_entry(Some(0), row, &mut |key, value| entries.push(key, Some(value)))?;
-            }
-        }
-        let bytes = entries.size();
+    /// Buffers entries. For a unique index, `rows` has the row of each.
+    async fn write(&self, txn: &mut Transaction, rows: Vec<Row>, mut entries: WriteBatch) -> Result<(), Failed> {
         if let Some(empty_at) = self.empty_at
             && write_unread(txn, self.index, &entries, empty_at).await?
         {
-            return Ok(bytes);
+            return Ok(());
         }
         if self.index.unique
             && !are_new(txn, self.index, &rows).await?
@@ -382,7 +382,7 @@ impl Filler<'_> {
             return Err(Failed { error: Error::internal("a key is taken"), row: rows.into_iter().nth(place) });
         }
         txn.write_all(&mut entries).await?;
-        Ok(bytes)
+        Ok(())
     }
 
     /// The first row whose key belongs to another row. A concurrent writer may already have written the row's own
@@ -410,4 +410,12 @@ impl Filler<'_> {
         }
         Ok(None)
     }
+}
+
+/// Buffers entries of a unique index that was empty at `empty_at`, unless their keys must be looked up. Returns whether
+/// it did.
+async fn write_unread(txn: &mut Transaction, index: &IndexLayout, batch: &WriteBatch, empty_at: TxnId) -> Result<bool> {
+    interrupt::turn(batch.count()).await?;
+    // Entries with a NULL have different keys, also where they count as equal.
+    Ok(index.unique && !index.nulls_equal && !index.deferrable && txn.write_new(batch, empty_at).await?)
 }

@@ -64,7 +64,7 @@ impl Writer<'_, '_> {
         for index in before.all_indexes().filter(is_gone) {
             let mut next = Some(TableKey::span(before.id.0, index.id.0));
             while let Some(span) = next {
-                let page = self.context.txn.scan(Scan::all(span)).await?;
+                let page = self.context.txn.loading_nothing().scan(Scan::all(span)).await?;
                 page.pairs.into_iter().for_each(|(key, _)| self.context.txn.delete(key.to_vec()));
                 self.context.txn.make_room().await?;
                 next = page.resume;

@@ -5,9 +5,11 @@
 //! length.
 //!
 //! The children of many keys are found in one search, before any is changed: a row may take over the key that another one had.
+//! The search keeps only their keys. The rows are read with their locks, and changed part by part.
 
+use super::carried::{Carried, Usage};
 use super::events::{Cause, Check, Turn, Work, queue};
-use super::foreign_key::{find_children, key_at};
+use super::foreign_key::{find_children, key_at, search_layout};
 use super::writer::TableWriter;
 use super::{Row, TableLayout, partition, trigger, violation};
 use crate::change::Change;
@@ -17,9 +19,10 @@ use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::trigger::Events;
 use quorate_planner::catalog::{ForeignKeyRule, TableId};
 use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules, is_identical};
-use quorate_txn::{LockMode, LockWait, Snapshot};
+use quorate_txn::{Columns, LockMode, LockWait, Snapshot};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Value, cast, interrupt};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Children that are locked with one request for each range.
@@ -48,8 +51,16 @@ struct LostKey {
 struct Family {
     search: u64,
     found_at: Snapshot,
-    /// The child rows, each with its storage key, in the columns of the table that has the foreign key.
-    children: Vec<(Vec<u8>, Row)>,
+    children: Vec<Child>,
+}
+
+/// A row that refers to a lost key.
+#[derive(Debug)]
+struct Child {
+    /// The position of its table among the [`parts`] of the action.
+    part: usize,
+    row_key: Vec<u8>,
+    foreign_key: Option<Row>,
 }
 
 impl LostKey {
@@ -93,7 +104,7 @@ impl Cascade {
         self.family.as_ref().map(|family| family.search)
     }
 
-    fn children(&self) -> &[(Vec<u8>, Row)] {
+    fn children(&self) -> &[Child] {
         self.family.as_ref().map_or(&[], |family| &family.children)
     }
 
@@ -238,9 +249,9 @@ async fn search_again(context: &mut Context<'_>, batch: &mut [Cascade]) -> Resul
         // While its key is deferred, a child may join a family whose parent is gone.
         let key = &cascade.action().link.key;
         is_stale |= context.env.facts.deferred.defers(key.id, key.deferral);
-        for (key, _) in &family.children {
+        for child in &family.children {
             interrupt::turn(1).await?;
-            is_stale = is_stale || context.txn.written_since(key, family.found_at)?.is_some();
+            is_stale = is_stale || context.txn.written_since(&child.row_key, family.found_at)?.is_some();
         }
         stale.extend(is_stale.then_some(cascade));
     }
@@ -254,20 +265,21 @@ async fn search(context: &mut Context<'_>, cascades: &mut [&mut Cascade]) -> Res
     let (whole, search, found_at) = (&actions[place].link, context.env.events.searches, context.txn.snapshot());
     let most = if cascades.iter().all(|it| it.restricts()) { 1 } else { usize::MAX };
     let lost: Vec<Row> = cascades.iter().map(|it| it.key.old.clone()).collect();
-    let mut families = vec![Vec::new(); lost.len()];
-    for link in parts(&actions, whole) {
-        let layout = TableLayout::new(link.child.clone());
-        let places = (link.child.id != whole.child.id).then(|| link.child.places_in(&whole.child));
+    let mut families = Vec::from_iter(lost.iter().map(|_| Vec::new()));
+    for (part, link) in parts(&actions, whole).into_iter().enumerate() {
+        let layout = search_layout(link);
         let found = find_children(context.txn, context.env, &layout, link, &lost, most).await?;
+        let child = |row: Row| Child {
+            part,
+            row_key: layout.primary.row_key(&row),
+            foreign_key: key_at(&row, &link.child_columns),
+        };
         for (family, rows) in families.iter_mut().zip(found) {
-            family.extend(rows.into_iter().map(|row| {
-                let key = layout.primary.row_key(&row);
-                (key, if let Some(places) = &places { partition::row_above(&whole.child, places, row) } else { row })
-            }));
+            family.extend(rows.into_iter().map(child));
         }
     }
     for (cascade, children) in cascades.iter_mut().zip(families) {
-        context.env.memory.grow(children.iter().map(|(key, _)| LISTED + key.len()).sum())?;
+        context.env.memory.grow(children.iter().map(|child| LISTED + child.row_key.len()).sum())?;
         cascade.family = Some(Box::new(Family { search, found_at, children }));
     }
     Ok(())
@@ -285,32 +297,14 @@ async fn change_children(
         trigger::begin(context, triggers, events).await?;
         search_again(context, &mut batch).await?;
     }
-    for mode in [LockMode::Update, LockMode::NoKeyUpdate] {
-        let children = batch.iter().filter(|it| lock_mode(link, &it.key) == mode).flat_map(Cascade::children);
-        let rows: Vec<Vec<u8>> = children.map(|(key, _)| key.clone()).collect();
-        for rows in rows.chunks(LOCKED_AT_ONCE) {
-            context.txn.get_many_columns(rows, Some((mode, LockWait::Wait)), &None).await?;
-        }
-    }
-    let (mut changes, mut followed) = (Vec::new(), Vec::new());
-    for Cascade { key, family, .. } in batch {
-        let Some(family) = family.filter(|family| !family.children.is_empty()) else { continue };
-        let first = changes.len();
-        for (_, child) in family.children {
-            changes.push(follow(context, action, &key, child).await?);
-        }
-        // A key that has only changed its form still has its parent.
-        if key.new.as_ref() != Some(&key.old) {
-            followed.push((key, first..changes.len()));
-        }
-    }
-    let layout = Arc::new(TableLayout::new(link.child.clone()));
-    TableWriter::new(layout, rules).within(actions).apply(context, &mut changes).await?;
+    let kept = write_children(context, (actions, action, rules), &batch).await?;
     let queued = context.env.events.len();
-    for (key, children) in followed {
+    for (cascade, is_kept) in batch.iter().zip(kept).filter(|(cascade, _)| !cascade.children().is_empty()) {
+        let key = &cascade.key;
+        // A key that has only changed its form still has its parent.
+        let is_gone = key.new.as_ref() != Some(&key.old);
         // The default may be the very key that is gone, and rounding or a trigger may leave a child with it.
-        let is_kept = changes[children].iter().any(|change| change.keeps(&link.child_columns));
-        if is_kept || key.rule(link) == ForeignKeyRule::SetDefault {
+        if is_gone && (is_kept || key.rule(link) == ForeignKeyRule::SetDefault) {
             parts(actions, link).into_iter().try_for_each(|part| check_key(context.env, 0, part, key.old.clone()))?;
         }
     }
@@ -318,6 +312,92 @@ async fn change_children(
     match &rules.triggers {
         Some(triggers) => trigger::end(context, triggers, events).await,
         None => Ok(()),
+    }
+}
+
+/// Locks, reads and changes the children. Returns for each cascade whether a child has kept its key.
+async fn write_children(
+    context: &mut Context<'_>,
+    (actions, action, rules): (&Arc<[ForeignKeyAction]>, &ForeignKeyAction, &WriteRules),
+    batch: &[Cascade],
+) -> Result<Vec<bool>> {
+    let link = &action.link;
+    let modes = Vec::from_iter(batch.iter().map(|cascade| lock_mode(link, &cascade.key)));
+    // Children may take over each other's unique keys, and a trigger that changes a later child must be noticed.
+    let moves_keys = batch.iter().zip(&modes).any(|(it, mode)| it.key.new.is_some() && *mode == LockMode::Update);
+    let is_one_batch = moves_keys || rules.has_triggers_before();
+    let mut children = Vec::new();
+    for (family, cascade) in batch.iter().enumerate() {
+        children.extend(cascade.children().iter().map(|child| (family, child)));
+    }
+    let carried = carried_by(link, rules, batch);
+    let mut tables = ChildTables { whole: link, carried, parts: parts(actions, link), layouts: BTreeMap::new() };
+    let loaded = tables.loaded();
+    let mut writer = TableWriter::new(Arc::new(TableLayout::new(link.child.clone())), rules).within(actions);
+    let (mut changes, mut families, mut memory) = (Vec::new(), Vec::new(), context.reserve("a cascade"));
+    let (mut kept, mut rest) = (vec![false; batch.len()], children.as_slice());
+    while let Some(mode) = rest.first().map(|(family, _)| modes[*family]) {
+        let alike = rest.iter().take(LOCKED_AT_ONCE).take_while(|(family, _)| modes[*family] == mode);
+        let keys = Vec::from_iter(alike.map(|(_, child)| child.row_key.clone()));
+        let values = context.txn.loading(&loaded).get_part(&keys, Some((mode, LockWait::Wait)), &None).await?;
+        let read;
+        (read, rest) = rest.split_at(values.len());
+        for (&(family, child), value) in read.iter().zip(values) {
+            interrupt::turn(8).await?;
+            let Some(row) = tables.row_of(child, value.as_deref())? else { continue };
+            if is_one_batch {
+                memory.charge(&row, LISTED)?;
+            }
+            changes.push(follow(context, action, &batch[family].key, row).await?);
+            families.push(family);
+        }
+        if rest.is_empty() || !is_one_batch {
+            writer.apply(context, &mut changes).await?;
+            for (family, change) in families.drain(..).zip(changes.drain(..)) {
+                kept[family] |= change.keeps(&link.child_columns);
+            }
+        }
+    }
+    Ok(kept)
+}
+
+/// The columns of the children that these cascades only carry.
+fn carried_by<'r>(link: &ForeignKeyLink, rules: &'r WriteRules, batch: &[Cascade]) -> Carried<'r> {
+    let has = |event| batch.iter().any(|cascade| cascade.key.event(link) == event);
+    let read = BTreeSet::from_iter(link.child_columns.iter().copied());
+    let set = if has(Events::UPDATE) { read.clone() } else { BTreeSet::new() };
+    Carried::of(rules, Usage { read, set, deletes: has(Events::DELETE) }).unwrap_or_default()
+}
+
+/// The tables that store the children of an action.
+struct ChildTables<'a> {
+    whole: &'a ForeignKeyLink,
+    carried: Carried<'a>,
+    parts: Vec<&'a ForeignKeyLink>,
+    /// For each part that was met, its layout and the positions of its columns in the whole table.
+    layouts: BTreeMap<usize, (TableLayout, Vec<Option<usize>>)>,
+}
+
+impl ChildTables<'_> {
+    /// The columns whose large values are needed in any of the tables.
+    fn loaded(&self) -> Columns {
+        let needed = self.parts.iter().flat_map(|link| &link.child.columns).filter(|it| !self.carried.has(it));
+        (!self.carried.is_empty()).then(|| BTreeSet::from_iter(needed.map(|it| it.id.0)).into_iter().collect())
+    }
+
+    /// A child in the columns of the table that has the foreign key; `None` if it has left its family since the search.
+    fn row_of(&mut self, child: &Child, stored: Option<&[u8]>) -> Result<Option<Row>> {
+        let Some(stored) = stored else { return Ok(None) };
+        let (whole, link) = (&self.whole.child, self.parts[child.part]);
+        let describe = || {
+            (TableLayout::new(link.child.clone()).loading(|_, it| !self.carried.has(it)), link.child.places_in(whole))
+        };
+        let (layout, places) = self.layouts.entry(child.part).or_insert_with(describe);
+        let row = layout.decode(stored)?;
+        if key_at(&row, &link.child_columns) != child.foreign_key {
+            return Ok(None);
+        }
+        Ok(Some(if link.child.id == whole.id { row } else { partition::row_above(whole, places, row) }))
     }
 }
 

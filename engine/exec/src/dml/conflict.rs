@@ -15,8 +15,9 @@ use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::dml::ConflictUpdate;
 use quorate_planner::plan::security::PolicyEvent;
-use quorate_planner::plan::{CteId, OnConflict};
+use quorate_planner::plan::{CteId, Expr, OnConflict};
 use quorate_txn::api::{LockMode, LockWait};
+use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -25,11 +26,12 @@ use std::ops::Range;
 const READ_AHEAD: usize = 256;
 
 /// Like [`TableWriter::apply`], for new rows that are written as the clause says. `touched` has the keys of the rows
-/// that the statement has written.
+/// that the statement has written. Afterwards, an updated row is only good for the expressions of `returning`.
 pub async fn apply(
     context: &mut Context<'_>,
     writer: &mut TableWriter<'_>,
     clause: &OnConflict,
+    returning: &[Expr],
     changes: &mut [Change],
     touched: &mut BTreeSet<Vec<u8>>,
 ) -> Result<()> {
@@ -46,7 +48,9 @@ pub async fn apply(
         }
         match &clause.update {
             None => do_nothing(context, writer, clause, &mut changes[..end]).await?,
-            Some(update) => do_update(context, writer, (clause, update), &mut changes[..end], touched).await?,
+            Some(update) => {
+                do_update(context, writer, (clause, update), returning, &mut changes[..end], touched).await?
+            }
         }
         refusal.map_or(Ok(()), Err)?;
     }
@@ -176,6 +180,7 @@ async fn do_update(
     context: &mut Context<'_>,
     writer: &mut TableWriter<'_>,
     (clause, update): (&OnConflict, &ConflictUpdate),
+    returning: &[Expr],
     changes: &mut [Change],
     touched: &mut BTreeSet<Vec<u8>>,
 ) -> Result<()> {
@@ -211,8 +216,21 @@ async fn do_update(
             touch(context, touched, key)?;
             writer.flush(context, changes, at + 1).await?;
         }
+        keep_returned(&mut changes[at], returning);
     }
     Ok(())
+}
+
+/// Frees the values of an update that RETURNING does not read. A batch of narrow rows may conflict with very wide ones.
+fn keep_returned(change: &mut Change, returning: &[Expr]) {
+    let Change::Update { old, new } = change else { return };
+    old.clear();
+    for (place, value) in new.iter_mut().enumerate() {
+        let is_it = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if *slot == place);
+        if !returning.iter().any(|expr| expr.any(is_it)) {
+            *value = Value::Null;
+        }
+    }
 }
 
 /// Prefetches the keys that writing the admitted rows one by one will read, with the same locks.
@@ -260,8 +278,10 @@ async fn read_keys_ahead(
     let (entries, mut free) = (context.txn.read_ahead(&keys, None).await?, Vec::new());
     for ((entry, index), key) in entries.into_iter().zip(arbiters).zip(keys) {
         match (entry, index) {
-            (Some(entry), Some(_)) => rows.push(layout.index(index).row_key_of(&layout.primary.prefix, &entry)?),
-            (Some(_), None) => {}
+            (Some(entry), Some(_)) if !entry.is_empty() => {
+                rows.push(layout.index(index).row_key_of(&layout.primary.prefix, &entry)?)
+            }
+            (Some(_), _) => {}
             (None, _) => free.push(key),
         }
     }
@@ -377,7 +397,7 @@ async fn existing_row(
             }
         };
         let mark = context.txn.mark();
-        let found = context.txn.get(&row_key, Some((update.lock, LockWait::Wait))).await;
+        let found = context.txn.loading(&layout.loaded).get(&row_key, Some((update.lock, LockWait::Wait))).await;
         // A row that has given up the key during the wait is no longer in the way.
         if matches!(found, Err(quorate_txn::Error::RestartStatement))
             && index.is_some()

@@ -13,6 +13,7 @@
 //! Invariant: a key with a NULL has no parent; it needs none, unless MATCH FULL finds other values beside the NULL.
 
 use super::events::{Cause, Check, Turn, Work, queue};
+use super::stored_rows::StoredRows;
 use super::{Row, TableLayout, presence, violation};
 use crate::catalog::read_filter;
 use crate::change::Change;
@@ -40,6 +41,12 @@ pub type Parent<'p> = (&'p CatalogView, &'p ForeignKeyLink);
 /// The values of a row at these positions, unless one is NULL.
 pub(super) fn key_at(row: &[Value], places: &[usize]) -> Option<Row> {
     places.iter().all(|place| !row[*place].is_null()).then(|| places.iter().map(|place| row[*place].clone()).collect())
+}
+
+/// The layout for a search of children, which needs only their primary and foreign key.
+pub fn search_layout(link: &ForeignKeyLink) -> TableLayout {
+    let is_in_key = |column| link.child.primary.columns.iter().any(|key| key.column == column);
+    TableLayout::new(link.child.clone()).loading(|place, it| link.child_columns.contains(&place) || is_in_key(it.id))
 }
 
 /// The key of a child, if it needs a parent.
@@ -135,7 +142,7 @@ pub async fn check_parents_stay(
 
 /// Fails if one of these rows of the parent changes a key that has children.
 pub async fn check_parents(context: &mut Context<'_>, link: &ForeignKeyLink, changes: &[(Row, Row)]) -> Result<()> {
-    let (places, layout) = (&link.parent_columns, TableLayout::new(link.child.clone()));
+    let (places, layout) = (&link.parent_columns, search_layout(link));
     let changed = changes.iter().filter(|(old, new)| places.iter().any(|place| old[*place] != new[*place]));
     let keys: Vec<Row> = changed.filter_map(|(old, _)| key_at(old, places)).collect();
     let children = find_children(context.txn, context.env, &layout, link, &keys, 1).await?;
@@ -152,7 +159,7 @@ pub(super) async fn verify(
     link: &ForeignKeyLink,
     checks: &[&Check],
 ) -> Result<()> {
-    let layout = TableLayout::new(link.child.clone());
+    let layout = search_layout(link);
     let (mut children, mut keys, mut lost) = (Vec::new(), Vec::new(), Vec::new());
     for check in checks {
         if let Cause::Child(row_key) = &check.cause {
@@ -263,11 +270,13 @@ async fn find_parents(
     index: &IndexLayout,
     keys: &[Vec<u8>],
 ) -> Result<Vec<Option<Bytes>>> {
-    let (locks, is_primary) = (lock_of_rows(txn).is_some(), link.parent_index.id == link.parent.primary.id);
+    let locks = lock_of_rows(txn).is_some() && txn.has_room_for_locks();
+    let is_primary = link.parent_index.id == link.parent.primary.id;
     let implied = txn.implying(ImpliedLock::Parent);
     let found = match keys {
         _ if locks && is_primary => Box::pin(presence::lock_rows(txn, keys)).await?.0,
         [key] => vec![txn.get_columns(key, None, &implied).await?],
+        _ if is_primary => txn.get_presence(keys, None, &implied).await?,
         _ => txn.get_many_columns(keys, None, &implied).await?,
     };
     if txn.isolation() != Isolation::Serializable {
@@ -328,8 +337,8 @@ fn columns_searched(txn: &Transaction, env: &Env, link: &ForeignKeyLink, keys: &
     filters.then(filtered).flatten().or_else(of_key)
 }
 
-/// For each of these parent keys, up to `most` whole child rows that refer to it. Keys that the index cannot
-/// distinguish share one scan, so a table without an index is read once for all of them.
+/// For each of these parent keys, up to `most` child rows that refer to it, with only their primary and foreign key.
+/// Keys that the index cannot distinguish share one scan, so a table without an index is read once for all of them.
 pub(super) async fn find_children(
     txn: &mut Transaction,
     env: &mut Env,
@@ -338,6 +347,7 @@ pub(super) async fn find_children(
     keys: &[Row],
     most: usize,
 ) -> Result<Vec<Vec<Row>>> {
+    let txn = &mut *txn.loading(&layout.loaded);
     let index = layout.index(link.child_index);
     let (mut places, mut prefixes) = (table::<Vec<usize>>(), BTreeMap::<Vec<u8>, Vec<usize>>::new());
     // The keys of rows hold the bytes of strings, so they cannot narrow a search by a nondeterministic collation.
@@ -359,6 +369,8 @@ pub(super) async fn find_children(
     txn.check_former_holders()?;
     let lock = lock_of_rows(txn).filter(|_| link.child_index.is_some() || !txn.has_firm_locks());
     let mut found = vec![Vec::<Row>::new(); keys.len()];
+    let is_in_key =
+        |place| link.child_columns.contains(&place) || layout.primary.columns.iter().any(|key| key.place == place);
     let mut limit = most.saturating_mul(16).min(PAGE);
     while !open.is_empty() {
         let later = open.split_off(open.len().min(PAGE));
@@ -369,14 +381,14 @@ pub(super) async fn find_children(
             values.extend(page.pairs.into_iter().map(|(_, value)| value));
             open.extend(page.resume.map(|rest| (rest, keys)));
         }
-        if link.child_index.is_some() && !values.is_empty() {
-            let keys = values.iter().map(|entry| index.row_key_of(&layout.primary.prefix, entry));
-            let keys = keys.collect::<Result<_>>()?;
-            values = txn.get_many(keys, None).await?.into_iter().flatten().collect();
-        }
-        for value in values {
+        let mut values = StoredRows::of_entries(layout, link.child_index, values)?;
+        while let Some(value) = values.next(txn).await? {
             interrupt::turn(8).await?;
-            let row = layout.decode(&value)?;
+            let mut row = layout.decode(&value)?;
+            row.iter_mut()
+                .enumerate()
+                .filter(|(place, _)| !is_in_key(*place))
+                .for_each(|(_, value)| *value = Value::Null);
             let key = link.compared(link.child_columns.iter().map(|place| row[*place].clone()));
             for at in places.get(&key).into_iter().flatten() {
                 if found[*at].len() < most {

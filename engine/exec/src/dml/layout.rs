@@ -3,9 +3,10 @@
 use crate::dml::Row;
 use crate::eval::Env;
 use crate::keys::IndexLayout;
-use quorate_planner::catalog::{Index, Table};
-use quorate_planner::plan::{BoundIndex, WriteRules};
+use quorate_planner::catalog::{Column, Index, Table};
+use quorate_planner::plan::{BoundIndex, Expr, WriteRules};
 use quorate_sort::IndirectSort;
+use quorate_txn::{Columns, needs_column};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row;
@@ -32,6 +33,8 @@ pub struct TableLayout {
     pub all_columns: Vec<(u32, usize, quorate_types::Type)>,
     /// The non-NULL values, by position, of columns that a stored row may lack; `None` if one is damaged.
     defaults: Option<Vec<(usize, Value)>>,
+    /// The columns whose large values [`TableLayout::decode`] needs. The others become [`row::UNREAD`].
+    pub loaded: Columns,
     /// Position of the hidden row id, if there is one.
     pub rowid: Option<usize>,
     /// The number of values that its indexes compute from a row.
@@ -52,6 +55,7 @@ impl TableLayout {
             defaults: table.missing_values(0..table.columns.len()).ok(),
             computed: table.indexes.iter().map(|index| index.texts().count()).sum(),
             rowid: table.columns.iter().position(|column| column.hidden),
+            loaded: None,
             leaves: Default::default(),
             table,
         }
@@ -62,7 +66,16 @@ impl TableLayout {
         let mut layout = TableLayout::new(Arc::new(Table { indexes: vec![index.clone()], ..table.clone() }));
         let used = [index.used_columns(), table.primary.used_columns()].concat();
         layout.all_columns.retain(|(id, ..)| used.iter().any(|column| column.0 == *id));
-        layout
+        layout.loading(|_, column| used.contains(&column.id))
+    }
+
+    /// The layout for a reader that needs the large values of only some columns, chosen by position or descriptor.
+    pub fn loading(mut self, is_needed: impl Fn(usize, &Column) -> bool) -> TableLayout {
+        let columns = || self.table.columns.iter().enumerate();
+        if !columns().all(|(place, column)| is_needed(place, column)) {
+            self.loaded = Some(columns().filter(|(place, it)| is_needed(*place, it)).map(|(_, it)| it.id.0).collect());
+        }
+        self
     }
 
     /// Appends to a row the values of the predicates and expressions of the indexes. All keys are made of such rows.
@@ -139,7 +152,7 @@ impl TableLayout {
         let mut out = vec![Value::Null; self.table.columns.len()];
         let damaged = || Error::new(SqlState::DATA_CORRUPTED, "the default of a column is damaged");
         self.defaults.as_ref().ok_or_else(damaged)?.iter().for_each(|(place, value)| out[*place] = value.clone());
-        row::decode_row(value, &self.all_columns, &mut out)?;
+        row::decode_needed(value, &self.all_columns, &|id| needs_column(&self.loaded, id), &mut out)?;
         Ok(out)
     }
 
@@ -178,6 +191,12 @@ fn is_identical(one: &Value, other: &Value) -> bool {
 /// If the predicate excludes a row, its keys are NULL and are not evaluated, since the predicate may guard against
 /// errors.
 fn append_values(env: &Env, index: &BoundIndex, row: &mut Row) -> Result<()> {
+    let is_unread = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if row::is_unread(&row[*slot]));
+    if row.iter().any(row::is_unread) && index.predicate.iter().chain(&index.keys).any(|expr| expr.any(is_unread)) {
+        // The statement leaves this index as it is, so the old row and the new one only have to agree.
+        row.extend(index.predicate.iter().chain(&index.keys).map(|_| Value::Null));
+        return Ok(());
+    }
     let has_entry = index.predicate.as_ref().map(|predicate| env.holds(predicate, row)).transpose()?;
     row.extend(has_entry.map(Value::Bool));
     for key in &index.keys {

@@ -12,18 +12,22 @@
 //!
 //! ```text
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs, replica/ (subscriptions)
-//!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs, notes.rs (vector indexes)
+//!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs, notes.rs (vector indexes),
+//!                 large_values.rs, carried.rs (the large values that need not be read), copy_steps.rs
 //!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages),
 //!                 presence.rs (waits for the writers of rows)
 //!   later work    events.rs, deferred.rs, trigger.rs
 //! ```
+//! Searches for rows fetch them in parts of a bounded size (`stored_rows.rs`).
 //!
 //! Invariant: an error leaves the session to undo the statement's writes; nothing is undone here.
 
+mod carried;
 mod cascade;
 mod changed_rows;
 mod check_option;
 mod conflict;
+mod copy_steps;
 mod deferrable_key;
 mod deferred;
 mod delete;
@@ -32,6 +36,7 @@ mod exclusion;
 mod foreign_key;
 mod insert;
 pub(super) mod inverted;
+mod large_values;
 pub(super) mod layout;
 mod merge;
 mod notes;
@@ -40,17 +45,20 @@ mod parts;
 mod presence;
 mod replica;
 mod store;
+mod stored_rows;
 mod trigger;
 mod unique;
 mod update;
 mod violation;
 mod writer;
 
+pub use carried::Carried;
 pub use deferred::{Deferred, DeferredMark};
 pub use events::{Events, finish_statement};
 pub use exclusion::Exclusion;
 pub use foreign_key::{check_children, check_children_in, check_parents, check_parents_stay};
 pub use insert::Inserter;
+pub use large_values::detached;
 pub use layout::TableLayout;
 pub use partition::belongs;
 pub use replica::{Replica, Streamed};
@@ -105,6 +113,7 @@ async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>
 #[crate::boxed]
 pub async fn begin_copy(context: &mut Context<'_>) -> Result<()> {
     context.env.snapshot.get_or_insert(context.txn.snapshot());
+    context.env.nesting.retries_steps = context.txn.has_firm_locks();
     match triggers_of(&context.program.plan.body) {
         Some(triggers) => Box::pin(trigger::begin(context, triggers, triggers.events)).await,
         None => Ok(()),

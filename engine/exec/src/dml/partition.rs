@@ -34,7 +34,10 @@ pub(super) struct Routed {
 pub(super) fn store<'s>(layout: &'s TableLayout, rules: &'s WriteRules, place: usize) -> Store<'s> {
     let Some(routing) = &rules.routing else { return Store { layout, rules, leaf: None } };
     let (all, leaf) = (layout.leaves.0.get_or_init(|| vec_of_locks(routing.leaves.len())), &routing.leaves[place]);
-    let layout = all[place].get_or_init(|| Box::new(TableLayout::new(leaf.rules.table.clone())));
+    let is_loaded = |above: usize| quorate_txn::needs_column(&layout.loaded, layout.table.columns[above].id.0);
+    let describe =
+        || TableLayout::new(leaf.rules.table.clone()).loading(|own, _| leaf.places[own].is_none_or(is_loaded));
+    let layout = all[place].get_or_init(|| Box::new(describe()));
     Store { layout, rules: &leaf.rules, leaf: Some(leaf) }
 }
 

@@ -7,8 +7,9 @@
 //! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
 //! batch may exchange keys. Rows are in the columns of this table, which may be a partition of the statement's.
 
+use super::large_values::WideRows;
 use super::layout::{Pair, spare_pair};
-use super::unique::{MANY, are_free, is_taken, read_new_keys, waits};
+use super::unique::{MANY, are_free, is_taken, locks_new_keys, read_new_keys, waits};
 use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, partition, presence, violation};
 use crate::catalog::enter_partition;
 use crate::change::Change;
@@ -65,7 +66,7 @@ impl Store<'_> {
             if value.is_null() && !column.nullable {
                 return Err(violation::not_null(env, table, &column.name, row));
             }
-            if !row::is_readable_as(value, &column.ty) {
+            if !row::is_readable_as(value, &column.ty) && !row::is_unread(value) {
                 return Err(violation::wrong_type(env, table, column, value));
             }
         }
@@ -80,6 +81,9 @@ impl Store<'_> {
     /// Writes changes whose new rows are checked and have their index values, and queues their events. On an error,
     /// `place` is the position of the change that caused it.
     pub async fn write(&self, context: &mut Context<'_>, changes: &mut [Change], place: &mut usize) -> Result<()> {
+        if context.env.nesting.retries_steps {
+            return super::copy_steps::write(self, context, changes, place).await;
+        }
         let (layout, rules) = (self.layout, self.rules);
         if layout.table.partition_of.is_some() {
             boxed(|| enter_partition(context.txn, context.env, &layout.table, Reliance::Write)).await?;
@@ -165,8 +169,8 @@ impl Store<'_> {
         let unique = table.all_indexes().filter(|index| index.identifies_rows());
         let places: Vec<usize> = unique.flat_map(|index| table.key_places(index)).collect();
         let losing = changes.iter().filter(|change| !change.keeps(&places)).filter_map(Change::before);
-        let keys = losing.map(|old| self.layout.primary.row_key(old)).collect();
-        txn.get_many(keys, Some((LockMode::Update, LockWait::Wait))).await?;
+        let keys = Vec::from_iter(losing.map(|old| self.layout.primary.row_key(old)));
+        txn.get_presence(&keys, Some((LockMode::Update, LockWait::Wait)), &None).await?;
         Ok(())
     }
 
@@ -197,7 +201,7 @@ impl Store<'_> {
                 claims.extend(key.map(|key| (Claim { change: place, index }, key)));
             }
             writes.flush(txn).await?;
-            if claims.len() - first >= MANY && !waits(txn) {
+            if claims.len() - first >= MANY && !locks_new_keys(txn) {
                 let keys: Vec<&UniqueKey> = claims[first..].iter().map(|(_, key)| key).collect();
                 if boxed(|| are_free(txn, &keys)).await? {
                     claims.truncate(first);
@@ -216,7 +220,8 @@ impl Store<'_> {
                 boxed(|| self.write_unordered(context, place, changes)).await?;
                 continue;
             }
-            let txn = &mut *context.txn;
+            let (txn, client) = (&mut *context.txn, context.client);
+            let mut wide = WideRows::default();
             for change in changes {
                 let Some(new) = change.after() else { continue };
                 interrupt::turn(8).await?;
@@ -226,12 +231,22 @@ impl Store<'_> {
                 {
                     continue;
                 }
+                if index.is_none() && (client.is_too_wide(after.1.len()) || new.iter().any(row::is_unread)) {
+                    wide.push(change, std::mem::take(&mut after));
+                    if wide.bytes > BATCH_BYTES {
+                        boxed(|| wide.write(txn, client, layout)).await?;
+                    }
+                    continue;
+                }
                 let is_there = old.is_some_and(|old| layout.set_keys(&mut before, index, old)) && before == after;
                 if !is_there && writes.push(txn, &after.0, Some(&after.1)) {
                     writes.flush(txn).await?;
                 }
             }
             writes.flush(txn).await?;
+            if wide.bytes > 0 {
+                boxed(|| wide.write(txn, client, layout)).await?;
+            }
         }
         Ok(())
     }

@@ -26,6 +26,11 @@ pub fn waits(txn: &Transaction) -> bool {
     txn.isolation() == Isolation::ReadCommitted || txn.is_again()
 }
 
+/// Like [`waits`], for a write that fails if its key is taken. A load stops locking, since its locks would fill the memory.
+pub fn locks_new_keys(txn: &Transaction) -> bool {
+    waits(txn) && txn.has_room_for_locks()
+}
+
 /// This mode keeps other writers of the key out, and does not wait for the children of a row that has it.
 fn lock_of(txn: &Transaction) -> Option<(LockMode, LockWait)> {
     waits(txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait))
@@ -33,7 +38,9 @@ fn lock_of(txn: &Transaction) -> Option<(LockMode, LockWait)> {
 
 /// Whether one whole key is taken; see [`read_keys`].
 pub async fn is_taken(txn: &mut Transaction, key: &[u8]) -> Result<bool> {
-    let Some(lock) = lock_of(txn) else { return Ok(txn.get(key, None).await?.is_some()) };
+    let Some(lock) = lock_of(txn).filter(|_| txn.has_room_for_locks()) else {
+        return Ok(txn.get(key, None).await?.is_some());
+    };
     let found = txn.inserter().get(key, Some(lock)).await;
     // The statement fails if the key is still taken, so it need not start again.
     if matches!(found, Err(quorate_txn::Error::RestartStatement))
@@ -47,7 +54,8 @@ pub async fn is_taken(txn: &mut Transaction, key: &[u8]) -> Result<bool> {
 
 /// Like [`read_keys`], for a statement that fails if one of the keys is taken. It need not start again to do so.
 pub async fn read_new_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
-    let found = read_keys(txn, keys).await;
+    let lock = lock_of(txn).filter(|_| txn.has_room_for_locks());
+    let found = read_keys_with(txn, keys, lock).await;
     if txn.has_firm_locks() && found.as_ref().is_err_and(wants_restart) {
         let keys = Vec::from_iter(keys.iter().map(|unique| unique.key.clone()));
         let newest = txn.lock_newest(&keys, LockMode::NoKeyUpdate, KeepLocks::Absent).await?.values;
@@ -61,11 +69,18 @@ pub async fn read_new_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<
 /// Reads keys that are expected to be free, and returns their values. The write of a free key validates that it stayed
 /// free.
 pub async fn read_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
+    read_keys_with(txn, keys, lock_of(txn)).await
+}
+
+async fn read_keys_with(
+    txn: &mut Transaction,
+    keys: &[UniqueKey],
+    lock: Option<(LockMode, LockWait)>,
+) -> Result<Vec<Option<bytes::Bytes>>> {
     let prefixes = Vec::from_iter(keys.iter().filter(|unique| unique.is_prefix).map(|unique| unique.key.clone()));
     if !prefixes.is_empty() {
         txn.guard_entries(&prefixes, Extent::WHOLE).await?;
     }
-    let lock = lock_of(txn);
     let found = find_keys(&mut txn.inserter(), keys, lock).await?;
     for (unique, _) in keys.iter().zip(&found).filter(|(unique, found)| !unique.is_prefix && found.is_some()) {
         depend_on(txn, &unique.key);
@@ -91,7 +106,7 @@ pub async fn are_free(txn: &mut Transaction, unique: &[&UniqueKey]) -> Result<bo
     Ok(differ && txn.finds_gap(&keys).await?)
 }
 
-/// The value of each key that exists.
+/// The value of each key that exists. That of a row may come back empty.
 pub async fn find_keys(
     txn: &mut Transaction,
     keys: &[UniqueKey],
@@ -106,16 +121,31 @@ pub async fn find_keys(
             spans.iter().for_each(|span| txn.must_stay_valid(span.clone(), &None));
             let scans = spans.into_iter().map(|span| Scan { limit: Some(1), lock, ..Scan::all(span) }).collect();
             let mut entries = first_entries(txn, scans).await?.into_iter();
-            let whole = whole.into_iter().map(|unique| unique.key.clone()).collect();
-            let mut values = txn.get_many(whole, lock).await?.into_iter();
+            let mut values = find_whole_keys(txn, &whole, lock).await?.into_iter();
             Ok(keys
                 .iter()
                 .map(|unique| if unique.is_prefix { entries.next()?.pop() } else { values.next()? })
                 .collect())
         }
-        [unique] => Ok(vec![txn.get(&unique.key, lock).await?]),
-        keys => Ok(txn.get_many(keys.iter().map(|unique| unique.key.clone()).collect(), lock).await?),
+        [unique] => Ok(vec![txn.loading_nothing().get(&unique.key, lock).await?]),
+        keys => find_whole_keys(txn, &Vec::from_iter(keys), lock).await,
     }
+}
+
+/// Like [`find_keys`], for keys that are no prefixes. Rows may be wide, and only their presence matters.
+async fn find_whole_keys(
+    txn: &mut Transaction,
+    unique: &[&UniqueKey],
+    lock: Option<(LockMode, LockWait)>,
+) -> Result<Vec<Option<bytes::Bytes>>> {
+    let keys = Vec::from_iter(unique.iter().map(|unique| unique.key.clone()));
+    let mut found = Vec::with_capacity(keys.len());
+    while found.len() < keys.len() {
+        for value in txn.loading_nothing().get_part(&keys[found.len()..], lock, &None).await? {
+            found.push(if unique[found.len()].is_of_row { value.map(|_| bytes::Bytes::new()) } else { value });
+        }
+    }
+    Ok(found)
 }
 
 /// The values of the entries of each scan, up to its limit, with few requests.

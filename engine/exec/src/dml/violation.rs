@@ -182,6 +182,9 @@ fn hides_rows(env: &Env, table: &Table) -> bool {
 }
 
 fn shown(env: &Env, value: &Value, ty: &Type) -> String {
+    if quorate_types::row::is_unread(value) {
+        return "...".to_owned();
+    }
     let mut text = if value.is_null() { "null".to_owned() } else { String::new() };
     value.write_text(ty, &env.types, &mut text);
     text

@@ -13,11 +13,12 @@
 use super::changed_rows::changed_by_trigger;
 use super::check_option::Conditions;
 use super::events::Half;
+use super::large_values::refusal;
 use super::partition::{self, Routed};
 use super::store::Store;
-use super::{TableLayout, cascade, trigger};
+use super::{Row, TableLayout, cascade, trigger};
 use crate::change::Change;
-use crate::eval::Context;
+use crate::eval::{Context, Env};
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::trigger::Events;
 use quorate_planner::plan::security::PolicyEvent;
@@ -138,14 +139,20 @@ impl<'r> TableWriter<'r> {
                 let event = if changes[at].before().is_some() { PolicyEvent::Update } else { PolicyEvent::Insert };
                 boxed(|| self.conditions.must_pass(context, rules, event, changes[at].row())).await?;
             }
-            store.check_columns(context.env, copy.as_ref().unwrap_or(&changes[at]).row())?;
+            let row = copy.as_ref().unwrap_or(&changes[at]).row();
+            if let Err(error) = store.check_columns(context.env, row) {
+                return boxed(|| refusal(context, store, row, error, |env, row| store.check_columns(env, row))).await;
+            }
             for check in &store.rules.checks {
                 if context.env.nesting.calls.may_write() && !self.is_upsert && check.condition.calls_routine() {
                     boxed(|| self.flush(context, changes, at)).await?;
                 }
                 let row = copy.as_ref().unwrap_or(&changes[at]).row();
                 if context.value(&check.condition, row).await?.as_bool() == Some(false) {
-                    return Err(super::violation::check(context.env, &store.layout.table, &check.name, row));
+                    let violated =
+                        |env: &Env, row: &Row| super::violation::check(env, &store.layout.table, &check.name, row);
+                    let error = violated(context.env, row);
+                    return boxed(|| refusal(context, store, row, error, |env, row| Err(violated(env, row)))).await;
                 }
             }
         }

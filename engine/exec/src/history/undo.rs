@@ -29,7 +29,8 @@ use quorate_storage::Span;
 use quorate_txn::history::{ChangeScan, Interval, KeyChange};
 use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockWait, RetryReason, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
+use quorate_types::row::{TableKey, plain_row};
+use std::borrow::Cow;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -174,16 +175,22 @@ impl Undo {
             return denied.map_err(|error| error.with_detail("An undo does not fire the triggers of the table."));
         }
         let locks = self.undone < MOST_LOCKS || context.txn.isolation() != Isolation::Serializable;
-        let keys = batch.iter().map(|change| change.key.to_vec()).collect();
-        let present = context.txn.get_many(keys, locks.then_some((LockMode::Update, LockWait::Wait))).await?;
+        let lock = locks.then_some((LockMode::Update, LockWait::Wait));
+        let keys = Vec::from_iter(batch.iter().map(|change| change.key.to_vec()));
+        let mut part = Vec::new().into_iter();
         let (mut changes, mut changed) = (Vec::new(), Vec::new());
-        for (change, present) in batch.iter().zip(present) {
+        for (at, change) in batch.iter().enumerate() {
+            if part.len() == 0 {
+                part = context.txn.get_part(&keys[at..], lock, &None).await?.into_iter();
+            }
+            let present = part.next().flatten();
+            let is_changed = plain(present.as_deref())? != plain(change.value.as_deref())?;
             if let Some(moves) = target.root.map(|root| self.moves.entry(root).or_default()) {
                 moves.inserts |= change.old.is_none();
                 moves.deletes |= change.value.is_none();
-                moves.has_skipped |= present != change.value;
+                moves.has_skipped |= is_changed;
             }
-            if present != change.value {
+            if is_changed {
                 changed.push(change.key.clone());
                 continue;
             }
@@ -267,6 +274,11 @@ fn watched_writes(env: &Env, catalog: &CatalogView, table: &Table) -> Rights {
     let events = Events(triggers.fold(0, |events, trigger| events | trigger.events.0));
     let writes = [(Events::INSERT, Rights::INSERT), (Events::UPDATE, Rights::UPDATE), (Events::DELETE, Rights::DELETE)];
     writes.into_iter().filter(|(event, _)| events.has(*event)).map(|(_, right)| right).fold(Rights::NONE, Rights::and)
+}
+
+/// A row without its references: the undo of a later transaction brings equal values back under new ones.
+fn plain(row: Option<&[u8]>) -> Result<Option<Cow<'_, [u8]>>> {
+    row.map(|row| plain_row(row, &|_| true)).transpose()
 }
 
 fn unique_places(table: &Table) -> Vec<usize> {

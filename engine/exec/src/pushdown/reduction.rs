@@ -11,8 +11,10 @@ use crate::keys::KeyPart;
 use crate::settings::{BATCH_ROWS, MOST_BATCH_ROWS};
 use quorate_net::codec;
 use quorate_sort::IndirectSort;
+use quorate_storage::large_value::Envelope;
 use quorate_txn::reduce::{Reduce, Reduction};
 use quorate_types::Value;
+use quorate_types::row::plain_row;
 use std::collections::BTreeSet;
 
 /// Bytes of pairs after which a batch ends.
@@ -34,6 +36,8 @@ impl Reduce for RowReduce {
 }
 
 struct RowReduction {
+    /// The ids of the columns that are read or sent.
+    needed: Vec<u32>,
     pairs: StoredPairs,
     /// Bytes of the pairs in the batch.
     bytes: usize,
@@ -50,10 +54,13 @@ impl RowReduction {
     fn of_rows(Program { source, constants, fragment }: Program) -> Option<RowReduction> {
         let mut reader = KernelReader::new(decode_values(&constants)?);
         let conditions = reader.optional(fragment.filter.as_deref())?.into_iter().collect();
+        let sends_pairs = fragment.grouping.is_none();
         let output = Output::of_rows(fragment.grouping, &mut reader)?;
+        let needed = column_ids(&source, |slot| sends_pairs || reader.slots.contains(&slot));
         let pairs = stored_pairs(source, &reader.slots, &[])?;
         let (row_filters, key_filters, cutoff) = Default::default();
         Some(RowReduction {
+            needed,
             pairs,
             bytes: 0,
             batch_rows: BATCH_ROWS,
@@ -77,8 +84,9 @@ impl RowReduction {
         let conditions = conditions.iter().map(|condition| reader.read(condition)).collect::<Option<_>>()?;
         let (row_filters, key_filters) = divide_filters(key_filters, &source);
         reader.slots.extend(key_filters.iter().map(|(slot, _)| usize::from(*slot)));
+        let needed = column_ids(&source, |slot| reader.slots.contains(&slot));
         let pairs = stored_pairs(source, &reader.slots, &decode_values(&defaults)?)?;
-        Some(RowReduction { pairs, bytes: 0, batch_rows, row_filters, key_filters, cutoff, conditions, output })
+        Some(RowReduction { needed, pairs, bytes: 0, batch_rows, row_filters, key_filters, cutoff, conditions, output })
     }
 
     fn end_batch(&mut self) -> Option<()> {
@@ -101,14 +109,24 @@ impl RowReduction {
 }
 
 impl Reduction for RowReduction {
-    fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
+    fn needs(&self, column: u32) -> bool {
+        self.needed.contains(&column)
+    }
+
+    fn add(&mut self, key: &[u8], stored: &[u8]) -> Option<()> {
+        let plain;
+        let mut value = stored;
+        if Envelope::parse(stored).is_some() {
+            plain = plain_row(stored, &|id| self.needs(id)).ok()?;
+            value = &plain;
+        }
         if self.row_filters.iter().any(|(id, filter)| filter.excludes(value, *id))
             || self.cutoff.as_ref().is_some_and(|cutoff| cutoff.excludes(value))
         {
             return Some(());
         }
         self.pairs.push(key, value)?;
-        self.output.keep_pair(key, value);
+        self.output.keep_pair(key, stored);
         self.bytes += key.len() + value.len();
         if self.pairs.count() >= self.batch_rows || self.bytes >= BATCH_BYTES { self.end_batch() } else { Some(()) }
     }
@@ -121,6 +139,11 @@ impl Reduction for RowReduction {
         self.end_batch()?;
         self.output.finish()
     }
+}
+
+fn column_ids(source: &Source, has_slot: impl Fn(usize) -> bool) -> Vec<u32> {
+    let Source::Row(columns) = source else { return Vec::new() };
+    columns.iter().filter(|(_, slot, _)| has_slot(*slot)).map(|(id, ..)| *id).collect()
 }
 
 fn cutoff_of(output: &Output, source: &Source) -> Option<Cutoff> {

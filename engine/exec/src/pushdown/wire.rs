@@ -44,7 +44,10 @@ pub(super) enum Source {
 pub fn program(scan: &Scan, layout: &ScanLayout, grouping: Option<Grouping<'_>>, env: &Env) -> Option<Bytes> {
     // This format cannot carry the values of columns that a stored row lacks.
     let (fragment, constants) = Fragment::of(scan, grouping).filter(|_| layout.defaults.is_empty())?;
-    let (source, constants) = (source_of(layout)?, constant_values(&constants, env)?);
+    let (mut source, constants) = (source_of(layout)?, constant_values(&constants, env)?);
+    if let Source::Row(columns) = &mut source {
+        columns.retain(|(id, ..)| quorate_txn::needs_column(&layout.used, *id));
+    }
     let bytes = codec::encode(&Program { source, constants, fragment });
     (bytes.len() <= MOST_PROGRAM_BYTES).then(|| bytes.into())
 }

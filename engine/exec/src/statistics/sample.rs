@@ -12,9 +12,10 @@ use ahash::RandomState;
 use quorate_planner::catalog::Table;
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
+use quorate_storage::large_value::references;
 use quorate_txn::{Scan, Transaction};
 use quorate_types::error::Result;
-use quorate_types::row::{TableKey, decode_row};
+use quorate_types::row::{TableKey, decode_needed, is_unread};
 use quorate_types::{Type, Value, interrupt};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -94,7 +95,7 @@ pub(super) async fn has_rows(txn: &mut Transaction, leaves: &[Arc<Table>], mut r
     for leaf in leaves {
         let mut rest = Some(TableKey::span(leaf.id.0, leaf.primary.id.0));
         while let Some(span) = rest.filter(|_| rows > 0) {
-            let page = txn.scan(look_at(span, rows)).await?;
+            let page = txn.loading_nothing().scan(look_at(span, rows)).await?;
             (rows, rest) = (rows.saturating_sub(page.pairs.len() as u64), page.resume);
         }
     }
@@ -140,13 +141,11 @@ impl Reader<'_> {
         let hasher = RandomState::with_seeds(1, 2, 3, 4);
         let (mut rows, mut rest) = (0, Some(span));
         while let Some(span) = rest.take_if(|_| rows < most) {
-            let page = self.txn.scan(look_at(span, PAGE.min(most - rows))).await?;
+            let page = self.txn.loading_up_to(LONG_VALUE).scan(look_at(span, PAGE.min(most - rows))).await?;
             for (key, value) in &page.pairs {
                 let priority = (hasher.hash_one(key) as f64 / weight) as u64;
                 if self.sample.threshold.is_none_or(|threshold| priority < threshold) {
-                    let mut values = self.blank.clone();
-                    decode_row(value, &self.columns, &mut values)?;
-                    self.sample.add(priority, values);
+                    self.choose(priority, value)?;
                 }
                 self.sample.read = (self.sample.read.0 + 1, self.sample.read.1 + value.len() as u64);
             }
@@ -156,13 +155,28 @@ impl Reader<'_> {
         }
         Ok((rows, rest))
     }
+
+    /// Adds a row to the sample. The references of its long values tell their sizes.
+    fn choose(&mut self, priority: u64, row: &[u8]) -> Result<()> {
+        let length = |id| references(row).find(|it| it.column == id).map_or(0, |it| it.length as usize);
+        let mut values = self.blank.clone();
+        decode_needed(row, &self.columns, &|id| length(id) <= LONG_VALUE, &mut values)?;
+        let mut long = Vec::new();
+        for (id, place, _) in &self.columns {
+            let size = if is_unread(&values[*place]) { length(*id) } else { values[*place].heap_size() };
+            if size > LONG_VALUE {
+                values[*place] = Value::Null;
+                long.push((*place, size));
+            }
+        }
+        self.sample.add(priority, values, long);
+        Ok(())
+    }
 }
 
 impl Sample {
-    fn add(&mut self, priority: u64, mut values: Row) {
+    fn add(&mut self, priority: u64, values: Row, long: Vec<(usize, usize)>) {
         let size = |values: &Row| values.iter().map(Value::size).sum::<usize>();
-        let too_long = values.iter_mut().enumerate().filter(|(_, value)| value.heap_size() > LONG_VALUE);
-        let long = too_long.map(|(place, value)| (place, std::mem::take(value).heap_size())).collect();
         self.bytes += size(&values);
         self.chosen.insert((priority, self.read.0), SampledRow { position: self.read.0, values, long });
         while (self.chosen.len() > SAMPLE_ROWS || self.bytes > self.most_bytes)

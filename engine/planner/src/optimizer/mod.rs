@@ -144,11 +144,13 @@ impl Planner {
                 PlanBody::Insert(insert)
             }
             Bound::Update(mut update, query) => {
+                update.passed = query.passed_columns(update.table.columns.len());
                 update.source = self.plan(query)?;
                 self.plan_check_options(&mut update.rules)?;
                 PlanBody::Update(update)
             }
             Bound::Delete(mut delete, query) => {
+                delete.passed = query.passed_columns(delete.table.columns.len());
                 delete.source = self.plan(query)?;
                 PlanBody::Delete(delete)
             }
@@ -171,6 +173,7 @@ impl Planner {
                 PlanBody::CopyTo(Box::new(CopyTo { source: self.plan(query)?, names, format }))
             }
             Bound::Merge(mut merge, query) => {
+                merge.passed = query.passed_columns(merge.table.columns.len());
                 merge.source = self.plan(query)?;
                 self.plan_check_options(&mut merge.rules)?;
                 PlanBody::Merge(merge)

@@ -92,6 +92,8 @@ pub struct Update {
     pub table: Arc<Table>,
     /// Old rows, locked, followed by values of FROM. A row may come more than once; the first counts.
     pub source: Node,
+    /// Positions of the table's columns that the source only passes on.
+    pub passed: Vec<usize>,
     /// Positions in `table.columns` and their new values over the source row.
     pub set: Vec<(usize, Expr)>,
     /// The constraints that the changed columns are part of.
@@ -106,6 +108,8 @@ pub struct Delete {
     pub table: Arc<Table>,
     /// Old rows, locked, followed by values of USING. A row may come more than once; the first counts.
     pub source: Node,
+    /// Positions of the table's columns that the source only passes on.
+    pub passed: Vec<usize>,
     /// The foreign keys that point to the table.
     pub rules: Arc<WriteRules>,
     /// RETURNING, over the source row.
@@ -127,6 +131,8 @@ pub struct Merge {
     pub table: Arc<Table>,
     /// The old row, locked if it changes, or NULLs; then the index of the action in `actions`, or NULL for none; then new values.
     pub source: Node,
+    /// Positions of the table's columns that the source only passes on.
+    pub passed: Vec<usize>,
     pub actions: Vec<MergeAction>,
     pub rules: Arc<WriteRules>,
 }

@@ -488,6 +488,13 @@ impl Query {
         self.columns.iter_mut().for_each(|col| col.id = new(col.id));
     }
 
+    /// The positions among the first `count` result columns that no expression reads, and no later result column repeats.
+    pub fn passed_columns(&self, count: usize) -> Vec<usize> {
+        let mut used = self.columns[count..].iter().map(|col| col.id).collect();
+        self.rel.collect_used(&mut used);
+        (0..count).filter(|place| !used.contains(&self.columns[*place].id)).collect()
+    }
+
     /// Columns read in the query that are made outside of it.
     pub fn free(&self) -> BTreeSet<ColId> {
         let mut free = self.columns.iter().map(|col| col.id).collect();

@@ -186,6 +186,7 @@ fn sums(captured: &Captured) -> Result<Sums, quorate_storage::Error> {
         })?;
         Ok((count, hash.finish().as_ref().to_vec()))
     };
+    captured.check_large_values()?;
     Keyspace::BY_KEY.into_iter().map(of_keyspace).collect()
 }
 
@@ -208,7 +209,9 @@ fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>, judged: &mu
     let readable =
         digests.iter().filter_map(|(node, it)| if let Reply::Digest(_, sums) = it { Some((node, sums)) } else { None });
     let readable: Vec<_> = readable.collect();
-    let shared = |sums: &Sums| readable.iter().filter(|(_, other)| *other == sums).count();
+    // The previous release has no keyspace of large values, and sends one sum less.
+    let shared =
+        |sums: &Sums| readable.iter().filter(|(_, other)| other.iter().zip(sums).all(|it| it.0 == it.1)).count();
     let common = readable.iter().max_by_key(|(_, sums)| shared(sums));
     let of_replica = |node: NodeId| match digests.get(&node) {
         Some(Reply::Unreadable(error)) => {

@@ -117,7 +117,7 @@ impl Inner {
 /// The bytes of the keys and values of a span, old versions included, before compression.
 fn bytes_of(engine: &dyn Engine, span: &Span) -> Result<u64, Error> {
     let mut all = 0;
-    for keyspace in [Keyspace::Data, Keyspace::History] {
+    for keyspace in Keyspace::OF_ROWS {
         let (span, mut read) = (span.in_keyspace(keyspace), 0);
         for pair in engine.scan(keyspace, &span) {
             let (key, value) = pair?;

@@ -82,7 +82,7 @@ impl Sizes {
 
     fn measure(&self, view: &ReplicaView) -> Result<(), Error> {
         let mut bytes = 0;
-        for keyspace in [Keyspace::Data, Keyspace::History] {
+        for keyspace in Keyspace::OF_ROWS {
             let samples = self.engine.sample(keyspace, &view.descriptor.span.in_keyspace(keyspace))?;
             bytes += samples.iter().map(|sample| sample.bytes).sum::<u64>();
         }
@@ -99,9 +99,11 @@ impl Sizes {
         for sample in self.engine.sample(Keyspace::Data, span)? {
             *weights.entry(sample.key.into()).or_default() += sample.bytes;
         }
-        for sample in self.engine.sample(Keyspace::History, &span.in_keyspace(Keyspace::History))? {
-            if let Some((key, _)) = unescape_terminated(&sample.key) {
-                *weights.entry(key).or_default() += sample.bytes;
+        for keyspace in [Keyspace::History, Keyspace::Values] {
+            for sample in self.engine.sample(keyspace, &span.in_keyspace(keyspace))? {
+                if let Some((key, _)) = unescape_terminated(&sample.key) {
+                    *weights.entry(key).or_default() += sample.bytes;
+                }
             }
         }
         Ok(cuts(weights, limit))

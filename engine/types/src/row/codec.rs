@@ -44,7 +44,7 @@ const MAX_DEPTH: u8 = 8;
 
 /// Writes one row, column by column in ascending order of their ids.
 pub struct RowWriter<'a> {
-    out: &'a mut Vec<u8>,
+    pub(super) out: &'a mut Vec<u8>,
     next: u32,
 }
 
@@ -70,7 +70,7 @@ impl<'a> RowWriter<'a> {
     }
 
     #[inline]
-    fn head(&mut self, id: u32, class: u8) {
+    pub(super) fn head(&mut self, id: u32, class: u8) {
         assert!(id >= self.next, "the columns of a row are written in ascending order of their ids");
         put_varint(u64::from(id - self.next) << 3 | u64::from(class), self.out);
         self.next = id + 1;
@@ -173,7 +173,7 @@ fn write_payload(value: &Value, out: &mut Vec<u8>) {
     }
 }
 
-fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
+pub(super) fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
     put_varint(bytes.len() as u64, out);
     out.extend_from_slice(bytes);
 }
@@ -239,7 +239,7 @@ fn write_element(value: &Value, out: &mut Vec<u8>) {
 pub fn decode_row(bytes: &[u8], wanted: &[(u32, usize, Type)], out: &mut [Value]) -> Result<()> {
     let mut cursor = Cursor(bytes);
     if cursor.byte()? != VERSION {
-        return Err(damaged());
+        return super::wide::decode_envelope(bytes, wanted, &|_| true, out);
     }
     let mut wanted = wanted.iter();
     let Some(mut want) = wanted.next() else {
@@ -278,6 +278,9 @@ pub fn decode_row(bytes: &[u8], wanted: &[(u32, usize, Type)], out: &mut [Value]
 pub fn same_columns(one: &[u8], other: &[u8], ids: &[u32]) -> Result<bool> {
     if ids.is_empty() {
         return Ok(true);
+    }
+    if !matches!((one, other), ([VERSION, ..], [VERSION, ..])) {
+        return super::wide::same_in_envelopes(one, other, ids);
     }
     let (mut one, mut other) = (Encoded::new(one)?, Encoded::new(other)?);
     for id in ids {
@@ -323,7 +326,7 @@ impl<'a> Encoded<'a> {
 }
 
 #[inline]
-fn skip_payload(class: u8, cursor: &mut Cursor<'_>) -> Result<()> {
+pub(super) fn skip_payload(class: u8, cursor: &mut Cursor<'_>) -> Result<()> {
     match class {
         NULL => {}
         INT => skip_varint(cursor)?,
@@ -429,7 +432,7 @@ fn utf8(bytes: &[u8]) -> Result<&str> {
     std::str::from_utf8(bytes).map_err(|_| damaged())
 }
 
-fn read_bytes(bytes: &[u8], ty: &Type, depth: u8) -> Result<Value> {
+pub(super) fn read_bytes(bytes: &[u8], ty: &Type, depth: u8) -> Result<Value> {
     Ok(match ty {
         Type::Text | Type::Varchar(_) | Type::Name | Type::InternalChar | Type::Jsonpath | Type::Unknown => {
             Value::Text(Text::new(utf8(bytes)?))

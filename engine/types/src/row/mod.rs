@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A row carries the ids of its columns, so that adding or dropping a column touches no row, and its decoder skips what is
-//! not asked for.
+//! not asked for. The large values of a wide row lie apart from it (`wide`).
 //!
 //! Invariant: equal values have equal keys; with shapes, `a < b` exactly if `key(a) < key(b)`; no key of a column is a prefix of
 //! another's, so that columns can be put together.
@@ -19,12 +19,14 @@ mod field;
 mod key;
 mod key_number;
 mod table_key;
+mod wide;
 
 pub use codec::{RowWriter, decode_row, encode_row, is_readable_as, same_columns};
 pub use compare::RowCompare;
 pub use field::{Field, locate_fields, locate_in_rows};
 pub use key::{decode_key, encode_key, encode_key_with, has_shapes, is_exact_in_key, skip_key};
 pub use table_key::TableKey;
+pub use wide::{InlineLimits, UNREAD, decode_needed, detach_values, is_unread, plain_row};
 
 #[cfg(test)]
 mod tests;

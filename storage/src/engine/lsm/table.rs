@@ -41,7 +41,7 @@ const KEYS_PER_BLOCK: usize = 16;
 const EXTENSION: &str = "table";
 /// Resident filters and indexes may take the size of the block cache divided by this.
 const RESIDENT: u64 = 4;
-/// The keyspaces other than Data get the size of the block cache divided by this.
+/// The keyspaces other than Data and Values get the size of the block cache divided by this.
 const SIDE_CACHE: u64 = 8;
 /// The most missed blocks that are remembered: 64 MiB for a block cache of 64 GiB.
 const MOST_MISSES: u64 = 1 << 24;
@@ -115,7 +115,8 @@ impl Tables {
 
     /// Opens a table that the manifest names.
     pub(super) fn open(self: &Arc<Tables>, id: u64, keyspace: Keyspace, checksum: u128) -> Result<Arc<Table>, Error> {
-        let blocks = if keyspace == Keyspace::Data { &self.data_blocks } else { &self.other_blocks };
+        let blocks =
+            if matches!(keyspace, Keyspace::Data | Keyspace::Values) { &self.data_blocks } else { &self.other_blocks };
         let path = self.path(id);
         let open = || {
             let (blocks, files) = (blocks.clone(), Some(self.open_files.clone()));
@@ -143,9 +144,7 @@ impl Tables {
         inner: Option<lsm_tree::Table>,
     ) -> Arc<Table> {
         self.unused.lock().retain(|unused| *unused != id);
-        // The index counts twice; see `Table::top_index`.
-        let resident =
-            inner.as_ref().map_or(0, |it| (it.pinned_filter_size() + 2 * it.pinned_block_index_size()) as u64);
+        let resident = inner.as_ref().map_or(0, resident_bytes);
         self.resident.fetch_add(resident, Ordering::Relaxed);
         Arc::new(Table {
             id,
@@ -169,6 +168,12 @@ impl Tables {
             self.files.remove(&self.path(id))
         })
     }
+}
+
+/// The bytes of a table's filter and index, or of their top levels. The index counts twice; see [`Table::top_index`].
+fn resident_bytes(table: &lsm_tree::Table) -> u64 {
+    let filter = table.regions.filter_tli.map_or(table.pinned_filter_size(), |top| top.size() as usize);
+    (filter + 2 * table.pinned_block_index_size()) as u64
 }
 
 fn numbers(directory: &Path) -> Result<Vec<u64>, Error> {

@@ -162,8 +162,12 @@ impl Survivor {
         let Some(patches) = &piece.patches else { return replace(&Keyspace::BY_KEY, &piece.span, source) };
         replace(&[Keyspace::History, Keyspace::Lock, Keyspace::Record], &piece.span, None)?;
         let readable = patches.iter().fold(vec![piece.span.clone()], |rest, patch| without(rest, &patch.span));
-        readable.iter().try_for_each(|span| replace(&[Keyspace::Data], span, source))?;
-        patches.iter().try_for_each(|patch| replace(&[Keyspace::Data], &patch.span, patch.source))
+        readable.iter().try_for_each(|span| replace(&[Keyspace::Data, Keyspace::Values], span, source))?;
+        patches.iter().try_for_each(|patch| replace(&[Keyspace::Data, Keyspace::Values], &patch.span, patch.source))?;
+        // Only the history referred to these values.
+        let mut delete =
+            |key: &[u8]| self.engine.write(vec![Op::Delete { keyspace: Keyspace::Values, key: key.to_vec() }]);
+        crate::large_value::visit_orphans(self.engine.view().as_ref(), &piece.span, &mut delete)
     }
 
     fn replace(&self, keyspaces: &[Keyspace], span: &Span, source: Option<&Survivor>) -> Result<(), Error> {

@@ -6,12 +6,12 @@
 //!   ──►  [a, f) from n2   [f, m) from n1, outdated   [m, z) from n2
 //! ```
 //! A replica with an unreadable block contributes only its current rows: older versions, intents and records are useful
-//! only when they are complete. If the block has current rows, the keys around it are a *hole*, which older replicas
-//! fill.
+//! only when they are complete. If the block has current rows or large values, the keys around it are a *hole*, which
+//! older replicas fill.
 
 use super::Survivor;
 use crate::engine::{Pairs, without};
-use crate::keys::local_key;
+use crate::keys::{local_key, unescape_terminated};
 use crate::range::local;
 use crate::{Error, FIRST_USER_RANGE, Keyspace, Op, RangeDescriptor, Span, codec};
 use bincode::{Decode, Encode};
@@ -46,6 +46,20 @@ pub struct Patch {
 #[derive(Encode, Decode)]
 struct Harm {
     hole: Option<Span>,
+}
+
+impl Harm {
+    /// Makes the hole enclose `rows`.
+    fn widen(&mut self, rows: Span) {
+        let hole = self.hole.take().unwrap_or_else(|| rows.clone());
+        self.hole = Some(Span::new(hole.start.min(rows.start), hole.end.max(rows.end)));
+    }
+}
+
+/// The rows of `range` to which a span of large values belongs.
+fn rows_of(values: &Span, range: &Span) -> Span {
+    let around = |key: &[u8]| unescape_terminated(key).map_or_else(|| range.clone(), |(row, _)| Span::point(&row));
+    Span::new(around(&values.start).start, around(&values.end).end)
 }
 
 struct Replica {
@@ -156,8 +170,12 @@ impl Survivor {
             let suspect =
                 Vec::from_iter(tables.flat_map(|table| &table.spans).filter_map(|span| span.intersect(&keys)));
             if !suspect.is_empty() && !self.can_read(keyspace, &keys)? {
-                let hole = if keyspace == Keyspace::Data { Some(self.hole(&keys, &suspect)?) } else { None };
-                harm.get_or_insert(Harm { hole });
+                let harm = harm.get_or_insert(Harm { hole: None });
+                match keyspace {
+                    Keyspace::Data => harm.widen(self.hole(keyspace, &keys, &suspect)?),
+                    Keyspace::Values => harm.widen(rows_of(&self.hole(keyspace, &keys, &suspect)?, &range.span)),
+                    _ => {}
+                }
             }
         }
         Ok(harm)
@@ -169,9 +187,9 @@ impl Survivor {
     }
 
     /// One span that encloses the unreadable rows of `keys`; `suspect` are the spans that damaged tables overlap.
-    fn hole(&self, keys: &Span, suspect: &[Span]) -> Result<Span, Error> {
-        let first = before_damage(self.engine.scan(Keyspace::Data, keys), &keys.start)?;
-        let last = before_damage(self.engine.scan_reverse(Keyspace::Data, keys), &keys.end)?;
+    fn hole(&self, keyspace: Keyspace, keys: &Span, suspect: &[Span]) -> Result<Span, Error> {
+        let first = before_damage(self.engine.scan(keyspace, keys), &keys.start)?;
+        let last = before_damage(self.engine.scan_reverse(keyspace, keys), &keys.end)?;
         // A scan opens all tables at once, so it may fail long before it comes to the damaged one.
         let start = first.max(suspect.iter().map(|span| span.start.clone()).min());
         let end = last.into_iter().chain(suspect.iter().map(|span| span.end.clone()).max()).min();
@@ -180,7 +198,7 @@ impl Survivor {
             return Ok(keys.clone());
         };
         for rest in without(vec![keys.clone()], &hole) {
-            if !self.can_read(Keyspace::Data, &rest)? {
+            if !self.can_read(keyspace, &rest)? {
                 return Ok(keys.clone());
             }
         }

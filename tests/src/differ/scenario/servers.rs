@@ -64,6 +64,11 @@ impl Servers {
         Ok(Servers { postgres, quorate, programs, backups, _scratch: scratch, own })
     }
 
+    /// Runs a statement on Quorate's first node.
+    pub(crate) async fn on_quorate(&self, sql: &str) -> Result<(), String> {
+        Connection::open(&self.quorate[0], "").await?.rows(sql).await.map(drop)
+    }
+
     /// Stops the servers that were started.
     pub async fn close(self) {
         if let Some((cluster, _listeners)) = self.own {

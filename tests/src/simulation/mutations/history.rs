@@ -44,6 +44,21 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("the_feed_gives_the_rows_that_a_table_is_created_with"),
     },
     Mutation {
+        name: "shared-value-collected",
+        what: "a large value is collected with a version although a newer one refers to it",
+        finder: Finder::Test("a_value_goes_with_the_last_version_that_refers_to_it"),
+    },
+    Mutation {
+        name: "undo-frees-kept-value",
+        what: "the undo of a large commit deletes a large value of the version that it restores",
+        finder: Finder::Test("an_undo_deletes_only_the_values_that_its_rows_brought"),
+    },
+    Mutation {
+        name: "intent-value-unseen",
+        what: "a large value is missing until its committed intent is resolved",
+        finder: Finder::Test("a_value_is_found_in_its_intent_and_afterwards"),
+    },
+    Mutation {
         name: "hold-ignored",
         what: "the horizon passes holds",
         finder: Finder::Test("a_hold_keeps_changes_until_it_is_older_than_the_limit"),

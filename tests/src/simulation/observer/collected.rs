@@ -127,7 +127,7 @@ impl Collected {
     /// Whether a batch only deletes versions of indexes that the catalog no longer has.
     pub(super) fn is_discard(&self, node: u64, ops: &[Op], replicas: &Replicas) -> bool {
         ops.iter().all(|op| match op {
-            Op::Delete { keyspace: keyspace @ (Keyspace::Data | Keyspace::History), key } => {
+            Op::Delete { keyspace: keyspace @ (Keyspace::Data | Keyspace::History | Keyspace::Values), key } => {
                 in_index(node, *keyspace, key, replicas).is_some_and(|(_, index, floor)| !self.is_listed(index, floor))
             }
             _ => false,
@@ -197,7 +197,7 @@ fn in_index(
     engine_key: &[u8],
     replicas: &Replicas,
 ) -> Option<(Vec<u8>, (u32, u32), TxnId)> {
-    let older = unescape_terminated(engine_key).filter(|_| keyspace == Keyspace::History);
+    let older = unescape_terminated(engine_key).filter(|_| keyspace != Keyspace::Data);
     let key = older.map_or_else(|| engine_key.to_vec(), |(key, _)| key);
     let (table, index, _) = TableKey::parse(&key)?;
     let (floor, _) = replicas.floors(node, &key)?;

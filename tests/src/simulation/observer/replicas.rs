@@ -230,7 +230,7 @@ fn user_key(keyspace: Keyspace, key: &[u8]) -> Option<Vec<u8>> {
     match keyspace {
         Keyspace::Local => None,
         Keyspace::Data | Keyspace::Lock => Some(key.to_vec()),
-        Keyspace::History | Keyspace::Record => unescape_terminated(key).map(|(key, _)| key),
+        Keyspace::History | Keyspace::Record | Keyspace::Values => unescape_terminated(key).map(|(key, _)| key),
     }
 }
 

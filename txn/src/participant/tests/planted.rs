@@ -1,6 +1,6 @@
 //! Tests of this folder fail when the bug that they guard against is planted.
 
-use super::{changes, collect, large, leases, locks, one, pipeline, reserve, vacancies};
+use super::{changes, collect, large, large_values, leases, locks, one, pipeline, reserve, tombstones};
 use quorate_storage::mutation::assert_noticed;
 
 #[test]
@@ -79,11 +79,51 @@ fn invalid_read_unsettled() {
 }
 
 #[test]
-fn vacancies_backdated() {
-    assert_noticed("vacancies-backdated", vacancies::scans_find_the_keys_of_their_id);
+fn dead_span_uncut() {
+    assert_noticed("dead-span-uncut", tombstones::scans_find_the_keys_of_their_id);
 }
 
 #[test]
-fn vacancy_cut_late() {
-    assert_noticed("vacancy-cut-late", vacancies::scans_find_the_keys_of_their_id);
+fn lock_skips_deletions() {
+    assert_noticed("lock-skips-deletions", tombstones::a_locking_scan_is_as_new_as_the_deletions_in_its_own_span);
+}
+
+#[test]
+fn span_holds_its_ends() {
+    assert_noticed("span-holds-its-ends", reserve::a_span_hides_its_rows_until_the_commit);
+}
+
+#[test]
+fn span_skipped() {
+    assert_noticed("span-skipped", reserve::a_span_hides_its_rows_until_the_commit);
+}
+
+#[test]
+fn span_undone_in_part() {
+    assert_noticed("span-undone-in-part", reserve::a_new_leader_finds_the_aborted_rows_of_a_span);
+}
+
+#[test]
+fn span_admitted_by_first_key() {
+    assert_noticed("span-admitted-by-first-key", reserve::a_span_waits_for_intents_inside_it_and_yields_to_locks);
+}
+
+#[test]
+fn intents_in_span_unseen() {
+    assert_noticed("intents-in-span-unseen", reserve::intents_in_a_span_are_read_and_resolved_without_being_listed);
+}
+
+#[test]
+fn shared_value_collected() {
+    assert_noticed("shared-value-collected", large_values::a_value_goes_with_the_last_version_that_refers_to_it);
+}
+
+#[test]
+fn undo_frees_kept_value() {
+    assert_noticed("undo-frees-kept-value", large_values::an_undo_deletes_only_the_values_that_its_rows_brought);
+}
+
+#[test]
+fn intent_value_unseen() {
+    assert_noticed("intent-value-unseen", large_values::a_value_is_found_in_its_intent_and_afterwards);
 }

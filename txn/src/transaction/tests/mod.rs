@@ -10,6 +10,7 @@ mod deadlock;
 mod detached;
 mod history;
 mod inserts;
+mod large_values;
 mod lock_order;
 mod merges;
 mod oracle;

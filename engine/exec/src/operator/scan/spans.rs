@@ -57,7 +57,7 @@ pub async fn has_fewer(
         let width = open.len().min(BATCH);
         let limit = Some(missing.div_ceil(width) as u64);
         let scans = Vec::from_iter(open.drain(..width).map(|span| Scan { limit, looks_only: true, ..Scan::all(span) }));
-        let pages = context.reader().scan_many(&scans, &None).await?;
+        let pages = context.reader().loading_nothing().scan_many(&scans, &None).await?;
         for page in pages {
             context.count_entries(page.pairs.len());
             interrupt::turn(1 + page.pairs.len()).await?;

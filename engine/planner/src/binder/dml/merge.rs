@@ -239,7 +239,10 @@ impl Binder<'_> {
         let rel = [rows, values].into_iter().fold(locked, extended);
         let mut rules = self.write_rules(&table, Writes { inserts, updates: &updates, deletes })?;
         self.secure_merge(&mut rules, first, &actions)?;
-        Ok(Bound::Merge(Box::new(plan::Merge { table, source: no_source(), actions, rules }), Query { rel, columns }))
+        Ok(Bound::Merge(
+            Box::new(plan::Merge { table, source: no_source(), passed: Vec::new(), actions, rules }),
+            Query { rel, columns },
+        ))
     }
 }
 

@@ -72,6 +72,7 @@ impl Binder<'_> {
         let (query, set, returning) = self.change_query(cols, rel, set, returning)?;
         let mut update = plan::Update {
             source: super::insert::no_source(),
+            passed: Vec::new(),
             set,
             rules: self.write_rules(&table, Writes { inserts: false, updates: &changed, deletes: false })?,
             returning,
@@ -120,6 +121,7 @@ impl Binder<'_> {
         let (query, _, returning) = self.change_query(cols, rel, Vec::new(), returning?)?;
         let mut delete = plan::Delete {
             source: super::insert::no_source(),
+            passed: Vec::new(),
             rules: self.write_rules(&table, Writes { inserts: false, updates: &[], deletes: true })?,
             returning,
             table,
