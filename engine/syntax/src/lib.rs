@@ -34,6 +34,7 @@ pub use adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use adapter::table::{DeleteSets, KeyOptions};
 pub use adapter::targets::parse_steps;
 pub use front::room_of;
+pub use front::script::Script;
 pub use front::{no_parameter, parse, parse_expr};
 pub use lex::depth::most_room;
 pub use lex::fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};

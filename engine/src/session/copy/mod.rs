@@ -15,7 +15,7 @@ use quorate_exec::copy::binary::RowDecoder;
 use quorate_exec::copy::{Decoder, Layout, Line};
 use quorate_exec::{Inserter, Run, Step};
 use quorate_net::runtime::Instant;
-use quorate_planner::parser::Statement;
+use quorate_planner::parser::Script;
 use quorate_planner::plan::{CopyFrom, PlanBody};
 use quorate_txn::{Mark, Transaction};
 use quorate_types::Encoding;
@@ -25,6 +25,8 @@ use std::time::Duration;
 
 /// The number of rows that are written at a time.
 const BATCH: usize = 1_000;
+/// Bytes of data after which fewer rows are written.
+const BATCH_BYTES: usize = 2 << 20;
 
 /// One row of the data.
 enum Input {
@@ -40,6 +42,8 @@ pub struct CopyIn {
     inserter: Inserter,
     binary: Option<RowDecoder>,
     pending: Vec<Input>,
+    /// The bytes of data since rows were last written.
+    received: usize,
     mode: ExecuteMode,
     serial: u64,
     /// The rest of `statement_timeout` for the remaining work; the client's own time does not count.
@@ -50,7 +54,7 @@ pub struct CopyIn {
     mark: Option<Mark>,
     /// The statements that follow in the same text. Without the trait object, each crate that drops a session would compile the
     /// drop code of the whole syntax tree.
-    pub(super) rest: Option<(Arc<str>, Box<dyn Iterator<Item = Statement> + Send + Sync>)>,
+    pub(super) rest: Option<(Arc<str>, Box<dyn FnOnce() -> Script + Send + Sync>)>,
 }
 
 impl std::fmt::Debug for CopyIn {
@@ -139,6 +143,7 @@ impl Session {
             inserter: Inserter::new(run.program().target.clone()?),
             run,
             pending: Vec::new(),
+            received: 0,
             mode,
             serial: self.serial,
             left,
@@ -175,7 +180,9 @@ impl Session {
     #[crate::boxed]
     pub async fn copy_data(&mut self, copy: &mut CopyIn, data: &[u8]) -> Result<(), Error> {
         copy.decode(Some(data))?;
-        if copy.pending.len() < BATCH { Ok(()) } else { self.copy_rows(copy, false).await }
+        copy.received += data.len();
+        let is_due = copy.pending.len() >= BATCH || copy.received >= BATCH_BYTES;
+        if is_due { self.copy_rows(copy, false).await } else { Ok(()) }
     }
 
     /// Inserts the pending rows, and at the `end` all of them, unless the COPY is cancelled or takes too long.
@@ -196,7 +203,8 @@ impl Session {
     }
 
     async fn copy_batches(&mut self, copy: &mut CopyIn, end: bool) -> Result<(), Error> {
-        while copy.pending.len() >= if end { 1 } else { BATCH } {
+        let takes_all = end || std::mem::take(&mut copy.received) >= BATCH_BYTES;
+        while copy.pending.len() >= if takes_all { 1 } else { BATCH } {
             self.copy_batch(copy).await?;
         }
         if end {
@@ -247,7 +255,7 @@ impl Session {
     /// [`Session::simple`].
     #[crate::boxed]
     pub async fn copy_done(&mut self, mut copy: CopyIn, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
-        let rest = copy.rest.take().map(|(sql, statements)| (sql, statements.collect()));
+        let rest = copy.rest.take().map(|(sql, statements)| (sql, statements()));
         let tag = match self.copy_finish(&mut copy).await {
             Ok(tag) => tag,
             Err(error) => {
@@ -263,7 +271,7 @@ impl Session {
     async fn after_copy(
         &mut self,
         tag: &CommandTag,
-        rest: Option<(Arc<str>, Vec<Statement>)>,
+        rest: Option<(Arc<str>, Script)>,
         sink: &mut dyn ResultSink,
     ) -> Result<Option<CopyIn>, Error> {
         self.send_notices(sink).await?;

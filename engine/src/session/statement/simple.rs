@@ -5,7 +5,7 @@ use super::prepared::is_planned;
 use crate::error::{Error, SqlState};
 use crate::session::{CopyIn, Prepared, ResultSink, Session};
 use futures::future::BoxFuture;
-use quorate_planner::parser::{self, Statement};
+use quorate_planner::parser::{self, Script, Statement};
 use std::sync::Arc;
 
 impl Session {
@@ -39,7 +39,7 @@ impl Session {
         self.show_text(sql);
         if let Some(known) = self.controls.get(sql) {
             let (sql, statements) = (known.sql.clone(), vec![known.statement.clone()]);
-            return self.run_statements(sql, statements, sink).await;
+            return self.run_statements(sql, statements.into(), sink).await;
         }
         if let Some(fingerprint) = parser::fingerprint(sql)
             && self.block.as_ref().is_none_or(|block| !block.failed)
@@ -58,18 +58,18 @@ impl Session {
             }
         }
         let sql = &*self.cut_names_aloud(sql);
-        let statements = match self.parse(sql) {
+        let statements = match self.watched(|| Script::new(sql)) {
             Ok(statements) => statements,
             Err(error) => {
                 self.statement_failed(self.mark(), &error).await;
                 return Err(error);
             }
         };
-        if statements.is_empty() {
+        if statements.remaining() == 0 {
             sink.empty().await?;
             return Ok(None);
         }
-        if let [statement] = statements.as_slice()
+        if let [statement] = statements.parsed()
             && matches!(statement.kind, parser::StatementKind::Explain { .. })
             && let Some((prepared, values)) = Box::pin(self.explain_by_fingerprint(sql, statement)).await
         {
@@ -79,7 +79,7 @@ impl Session {
                 Err(error) => return Err(error),
             }
         }
-        self.controls.offer(sql, &statements);
+        self.controls.offer(sql, statements.parsed());
         self.run_statements(sql.into(), statements, sink).await
     }
 
@@ -87,13 +87,12 @@ impl Session {
     pub(in crate::session) async fn run_statements(
         &mut self,
         sql: Arc<str>,
-        statements: Vec<Statement>,
+        mut statements: Script,
         sink: &mut dyn ResultSink,
     ) -> Result<Option<CopyIn>, Error> {
         let in_pipeline = self.block.as_ref().is_some_and(|block| !block.explicit);
-        let mode = if statements.len() > 1 || in_pipeline { ExecuteMode::Text } else { ExecuteMode::Autocommit };
-        let mut statements = statements.into_iter();
-        while let Some(statement) = statements.next() {
+        let mode = if statements.remaining() > 1 || in_pipeline { ExecuteMode::Text } else { ExecuteMode::Autocommit };
+        while let Some(statement) = self.take_statement(&sql, &mut statements)? {
             if let Some(token) = self.token_before_kind(&statement.kind) {
                 sink.token(&token).await?;
             }
@@ -106,17 +105,24 @@ impl Session {
                 }
             };
             if let Some(mut copy) = self.send(execution, sink).await? {
-                if !statements.as_slice().is_empty() || mode == ExecuteMode::Text {
-                    copy.rest = Some((sql, Box::new(statements)));
+                if statements.remaining() > 0 || mode == ExecuteMode::Text {
+                    copy.rest = Some((sql, Box::new(move || statements)));
                 }
                 return Ok(Some(copy));
             }
-            if !statements.as_slice().is_empty() {
+            if statements.remaining() > 0 {
                 self.next_statement().await?;
             }
         }
         self.sync().await?;
         Ok(None)
+    }
+
+    fn take_statement(&self, sql: &str, script: &mut Script) -> Result<Option<Statement>, Error> {
+        if script.remaining() > 0 && script.parsed().is_empty() {
+            self.watched(|| script.parse_more(sql))?;
+        }
+        Ok(script.pop_parsed())
     }
 
     /// Runs between two statements of a text, of which many may follow that never wait.

@@ -1,5 +1,7 @@
 //! The entry of the parser. It splits a text into statements, and passes each to a parser in `statement/` or to
-//! sqlparser.
+//! sqlparser. `script.rs` does so piece by piece.
+
+pub(crate) mod script;
 
 use crate::adapter::rows::Bulk;
 use crate::adapter::{self, respell};
@@ -32,10 +34,17 @@ pub fn parse(sql: &str) -> Result<Vec<Statement>> {
     if sql.len() > MAX_BYTES {
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "statement text exceeds 64 MiB"));
     }
-    meter::run(|| {
-        crate::lex::weight::charge(sql);
+    charged(sql, || {
         let bulk = Bulk::read(sql).and_then(|bulk| parse_all(bulk.head).ok().and_then(|head| bulk.complete(head)));
-        let mut statements = bulk.map_or_else(|| parse_all(sql), Ok)?;
+        bulk.map_or_else(|| parse_all(sql), Ok)
+    })
+}
+
+/// Charges the statements that `read` makes of `text` to the session.
+fn charged(text: &str, read: impl FnOnce() -> Result<Vec<Statement>>) -> Result<Vec<Statement>> {
+    meter::run(|| {
+        crate::lex::weight::charge(text);
+        let mut statements = read()?;
         let footprint = meter::retain()?;
         statements.iter_mut().for_each(|statement| statement.footprint = footprint.clone());
         Ok(statements)

@@ -422,19 +422,37 @@ fn setting(cursor: &mut Cursor<'_>) -> Result<Trait> {
     }
 }
 
-/// Splits the tokens of a text into statements. Semicolons between BEGIN ATOMIC and its END do not split.
+/// Finds the ends of statements. Semicolons between BEGIN ATOMIC and its END do not split.
+#[derive(Default)]
+pub(crate) struct Splitter {
+    depth: usize,
+    creates: Option<bool>,
+    after_begin: bool,
+}
+
+impl Splitter {
+    /// Takes the next significant token, and returns whether it ends a statement.
+    pub fn ends(&mut self, is_semicolon: bool, is_word: impl Fn(&str) -> bool) -> bool {
+        if is_semicolon && self.depth == 0 {
+            *self = Splitter::default();
+            return true;
+        }
+        if *self.creates.get_or_insert_with(|| is_word("create")) {
+            self.depth += usize::from(self.after_begin && is_word("atomic") || self.depth > 0 && is_word("case"));
+            self.depth = self.depth.saturating_sub(usize::from(is_word("end")));
+            self.after_begin = is_word("begin");
+        }
+        false
+    }
+}
+
+/// Splits the tokens of a text into statements.
 pub(crate) fn split(tokens: &[TokenWithSpan]) -> Vec<&[TokenWithSpan]> {
-    let (mut parts, mut start, mut depth) = (Vec::new(), 0, 0usize);
-    let (mut creates, mut after_begin) = (None, false);
+    let (mut parts, mut start, mut splitter) = (Vec::new(), 0, Splitter::default());
     for (at, token) in tokens.iter().enumerate().filter(|(_, token)| is_significant(token)) {
-        let token = &token.token;
-        if *token == Token::SemiColon && depth == 0 {
+        if splitter.ends(token.token == Token::SemiColon, |word| is_word(&token.token, word)) {
             parts.push(&tokens[start..at]);
-            (start, creates, after_begin) = (at + 1, None, false);
-        } else if *creates.get_or_insert_with(|| is_word(token, "create")) {
-            depth += usize::from(after_begin && is_word(token, "atomic") || depth > 0 && is_word(token, "case"));
-            depth = depth.saturating_sub(usize::from(is_word(token, "end")));
-            after_begin = is_word(token, "begin");
+            start = at + 1;
         }
     }
     parts.push(&tokens[start..]);

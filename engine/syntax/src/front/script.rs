@@ -1,0 +1,113 @@
+//! The statements of a long text, parsed a few at a time: their trees take hundreds of times the bytes of the text.
+//!
+//! The text is cut into pieces of whole statements. Each is parsed and dropped before the first statement is returned, so that a
+//! syntax error anywhere runs nothing, and parsed again in its turn.
+
+use super::{MAX_BYTES, charged, parse, parse_tokens};
+use crate::lex::lexer::Lexer;
+use crate::lex::place::Places;
+use crate::lex::tokens::tokenize_at;
+use crate::statement::Statement;
+use crate::statement::routine::Splitter;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::ops::Range;
+
+/// Bytes of text after which a piece ends with its statement.
+const PIECE_BYTES: usize = 4 << 10;
+
+/// The statements of a text that have yet to run.
+#[derive(Debug)]
+pub struct Script {
+    parsed: std::vec::IntoIter<Statement>,
+    pieces: std::vec::IntoIter<Range<usize>>,
+    remaining: usize,
+}
+
+impl From<Vec<Statement>> for Script {
+    fn from(statements: Vec<Statement>) -> Script {
+        Script { remaining: statements.len(), parsed: statements.into_iter(), pieces: Default::default() }
+    }
+}
+
+impl Script {
+    /// Checks the syntax of a whole text, and fails as [`parse`] does.
+    pub fn new(sql: &str) -> Result<Script> {
+        let may_be_cut =
+            (PIECE_BYTES..=MAX_BYTES).contains(&sql.len()) && sql.trim_end().trim_end_matches(';').contains(';');
+        let pieces = if may_be_cut { pieces_of(sql)? } else { Vec::new() };
+        if pieces.len() < 2 {
+            return parse(sql).map(Script::from);
+        }
+        let remaining = pieces.iter().map(|piece| Ok(parse_piece(sql, piece)?.len())).sum::<Result<usize>>()?;
+        Ok(Script { parsed: Default::default(), pieces: pieces.into_iter(), remaining })
+    }
+
+    /// The number of statements that have not been taken.
+    pub fn remaining(&self) -> usize {
+        self.remaining
+    }
+
+    /// The next statements, as far as they are parsed: all of a short text.
+    pub fn parsed(&self) -> &[Statement] {
+        self.parsed.as_slice()
+    }
+
+    /// Takes the next statement, if it is parsed.
+    pub fn pop_parsed(&mut self) -> Option<Statement> {
+        self.parsed.next().inspect(|_| self.remaining -= 1)
+    }
+
+    /// Parses the next piece of `sql`, the text that the script was made of, once the parsed statements are taken.
+    pub fn parse_more(&mut self, sql: &str) -> Result<()> {
+        while self.parsed.len() == 0
+            && let Some(piece) = self.pieces.next()
+        {
+            self.parsed = parse_piece(sql, &piece)?.into_iter();
+        }
+        Ok(())
+    }
+}
+
+fn parse_piece(sql: &str, piece: &Range<usize>) -> Result<Vec<Statement>> {
+    let text = &sql[piece.clone()];
+    charged(text, || parse_tokens(Places::new(sql), &|| tokenize_at(text, piece.start)))
+}
+
+fn pieces_of(sql: &str) -> Result<Vec<Range<usize>>> {
+    let (mut pieces, mut start, mut splitter, mut has_ended) = (Vec::new(), 0, Splitter::default(), false);
+    for lexeme in Lexer::new(sql) {
+        interrupt::spend(1)?;
+        if has_ended && lexeme.start - start >= PIECE_BYTES {
+            pieces.push(start..lexeme.start);
+            start = lexeme.start;
+        }
+        let text = &sql.as_bytes()[lexeme.start..lexeme.end];
+        has_ended = splitter.ends(text == b";", |word| text.eq_ignore_ascii_case(word.as_bytes()));
+    }
+    pieces.push(start..sql.len());
+    Ok(pieces)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pieces_have_the_statements_and_errors_of_the_whole_text() {
+        let routine =
+            "CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT 'é;'; SELECT CASE WHEN true THEN 1 END; END;";
+        let sql = format!("{routine} /* ; */ ; SELECT $$;$$;").repeat(99) + &";".repeat(3 * PIECE_BYTES) + "COMMIT";
+        let mut script = Script::new(&sql).unwrap();
+        for expected in parse(&sql).unwrap() {
+            script.parse_more(&sql).unwrap();
+            assert!(script.parsed().len() < 99);
+            let statement = script.pop_parsed().unwrap();
+            assert_eq!((statement.start, statement.end), (expected.start, expected.end));
+        }
+        assert_eq!(script.remaining(), 0);
+        for wrong in ["; SELECT 1 +", "; SELECT )", "; SELECT 'open"].map(|tail| format!("{sql}{tail}")) {
+            assert_eq!(format!("{:?}", Script::new(&wrong).unwrap_err()), format!("{:?}", parse(&wrong).unwrap_err()));
+        }
+    }
+}
