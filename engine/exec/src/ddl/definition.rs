@@ -76,7 +76,8 @@ pub async fn rename(writer: &mut Writer<'_, '_>, before: &Arc<CatalogView>, data
         let defaults = table.columns.iter().filter_map(|column| column.default.as_ref());
         defaults.chain(table.checks.iter().map(|check| &check.expression)).any(Stored::is_bare)
     };
-    let tables: Vec<Arc<Table>> = writer.view.tables().filter(has_bare_text).cloned().collect();
+    let older = writer.view.unresolved(database).filter_map(|it| writer.view.get::<Table>(it.id()));
+    let tables: Vec<Arc<Table>> = older.filter(has_bare_text).cloned().collect();
     for table in tables.into_iter().filter(|table| before.is_in(table.schema, database)) {
         let mut renamed = Table::clone(&table);
         let defaults = renamed.columns.iter_mut().filter_map(|column| column.default.as_mut());

@@ -57,10 +57,10 @@ pub async fn before_actions(writer: &mut Writer<'_, '_>, id: TableId, actions: &
 /// Resolves the routine bodies that have no name references yet, since a new routine could capture their calls.
 pub async fn resolve_bodies(writer: &mut Writer<'_, '_>) -> Result<()> {
     let (view, is_possible) = (writer.view.clone(), writer.context.client.version().has(Feature::ResolvedNames));
-    let older: Vec<_> =
-        view.routines(writer.database()).filter(|routine| is_possible && routine.is_unresolved()).collect();
+    let is_older = |it: &&Shared| is_possible && matches!(it, Shared::Routine(routine) if routine.is_unresolved());
+    let older: Vec<_> = view.unresolved(writer.database()).filter(is_older).collect();
     for routine in older {
-        resolve(writer, Descriptor::Routine(routine.as_ref().clone()), |_| false).await?;
+        resolve(writer, routine.to_descriptor(), |_| false).await?;
     }
     Ok(())
 }
@@ -74,8 +74,7 @@ async fn resolve_older(writer: &mut Writer<'_, '_>) -> Result<()> {
         it.stored().into_iter().any(is_older) || matches!(it, Shared::Routine(routine) if routine.is_unresolved())
     };
     let view = writer.view.clone();
-    let older: Vec<&Shared> =
-        view.schemas(writer.database()).flat_map(|schema| view.contents(schema.id.0)).filter(has_older).collect();
+    let older: Vec<&Shared> = view.unresolved(writer.database()).filter(has_older).collect();
     for descriptor in older {
         resolve(writer, descriptor.to_descriptor(), is_older).await?;
     }

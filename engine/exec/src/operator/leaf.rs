@@ -33,7 +33,7 @@ impl Leaf {
         if let Step::VirtualScan { columns, .. } = &self.tree.step
             && let Some(column) = columns.get(slot)
         {
-            self.keys.push(Key { column: *column, values: values.to_vec() });
+            self.keys.push(Key::new(*column, values.to_vec()));
         }
     }
 
@@ -74,7 +74,7 @@ impl Leaf {
                 self.place = 1;
                 let mut found = std::mem::take(&mut self.keys);
                 for (column, values) in keys {
-                    found.push(Key { column: *column, values: context.evaluate(values, &[]).await? });
+                    found.push(Key::new(*column, context.evaluate(values, &[]).await?));
                 }
                 let asked = Asked { table, columns, keys: found };
                 Ok(some_rows(system::rows(&asked, context).await?))

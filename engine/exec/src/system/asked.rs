@@ -1,14 +1,44 @@
 //! The columns and keys that a query asks of a system table, such as `attrelid = 16384`. With them, a look-up of one
-//! table costs the same whether there are ten others or ten thousand.
+//! table or schema costs the same whether there are ten others or ten thousand.
 
 use super::Env;
-use quorate_planner::catalog::{Object, Relation, SchemaId, Sequence, Table, VirtualTable, system};
+use quorate_planner::catalog::{NameKind, Object, Relation, SchemaId, Sequence, Table, VirtualTable, system};
 use quorate_sort::IndirectSort;
 use quorate_types::Value;
+use std::mem::discriminant;
 use std::sync::Arc;
 
 /// Columns that name a relation by its OID.
-const BY_OID: [&str; 7] = ["attrelid", "adrelid", "indrelid", "indexrelid", "conrelid", "seqrelid", "relid"];
+const BY_OID: [&str; 12] = [
+    "attrelid",
+    "adrelid",
+    "indrelid",
+    "indexrelid",
+    "conrelid",
+    "seqrelid",
+    "relid",
+    "tgrelid",
+    "polrelid",
+    "partrelid",
+    "inhrelid",
+    "ev_class",
+];
+/// Columns that name the schema of a relation, by its name or its OID.
+const BY_SCHEMA: [&str; 9] = [
+    "table_schema",
+    "schemaname",
+    "sequence_schema",
+    "constraint_schema",
+    "trigger_schema",
+    "event_object_schema",
+    "relnamespace",
+    "connamespace",
+    "typnamespace",
+];
+/// Views whose `table_name` is the parent in the rows of foreign keys.
+const OF_PARENTS: [&str; 2] = ["constraint_column_usage", "constraint_table_usage"];
+/// More names than these are not looked up in each schema.
+const MAX_NAMES: usize = 64;
 /// Columns that name a relation by its name.
 const BY_NAME: [&str; 8] = [
     "relname",
@@ -26,21 +56,43 @@ const BY_NAME: [&str; 8] = [
 pub struct Key {
     /// The column's position in the table.
     pub column: usize,
-    /// The values.
-    pub values: Vec<Value>,
+    values: Vec<Value>,
+    /// The values are all OIDs or all texts, and ascend.
+    is_sorted: bool,
 }
 
 impl Key {
+    pub fn new(column: usize, mut values: Vec<Value>) -> Key {
+        values.retain(|value| !value.is_null());
+        let is_sorted = values.iter().all(is_oid) || values.iter().all(is_text);
+        if is_sorted {
+            values.sort_unstable();
+            values.dedup();
+        }
+        Key { column, values, is_sorted }
+    }
+
     /// Whether a row with this value may be asked for.
     pub fn admits(&self, value: &Value) -> bool {
+        if self.is_sorted && self.values.first().is_some_and(|first| discriminant(first) == discriminant(value)) {
+            return self.values.binary_search(value).is_ok();
+        }
         self.values.iter().any(|wanted| match (wanted, value) {
             (Value::Oid(wanted), Value::Oid(value)) => wanted == value,
             (Value::Text(wanted), Value::Text(value)) => wanted == value,
-            (Value::Null, _) | (_, Value::Null) => false,
+            (_, Value::Null) => false,
             // For other kinds of values, the filter above the scan decides.
             _ => true,
         })
     }
+}
+
+fn is_oid(value: &Value) -> bool {
+    matches!(value, Value::Oid(_))
+}
+
+fn is_text(value: &Value) -> bool {
+    matches!(value, Value::Text(_))
 }
 
 /// A system table with the columns and keys that a query asks of it.
@@ -84,48 +136,89 @@ impl Asked<'_> {
 
     /// The relations that the rows are about.
     pub fn relations(&self, env: &Env) -> Relations {
-        let is_oid = |value: &Value| matches!(value, Value::Oid(_) | Value::Null);
-        let is_text = |value: &Value| matches!(value, Value::Text(_) | Value::Null);
-        let oids = |column: &&str| self.values_of(column).filter(|values| values.iter().all(is_oid));
-        let names = |column: &&str| self.values_of(column).filter(|values| values.iter().all(is_text));
-        if self.table.name == "pg_depend"
-            && let Some(found) = self.dependent(env)
-        {
-            return Relations::of(env, &mut found.into_iter());
-        }
-        // Drivers ask for the relation of each row type in turn. Indexes and sequences have the type 0.
-        if let Some(types) = oids(&"reltype").filter(|types| !types.contains(&Value::Oid(0))) {
-            let relation = |ty: &Value| match ty {
-                Value::Oid(ty) => env.facts.catalog.relation(system::relation_of_type(*ty)?.0),
-                _ => None,
+        let catalog = &env.facts.catalog;
+        let Some(mut found) = self.by_oid(env).or_else(|| self.by_name(env)) else {
+            return Relations {
+                tables: catalog.tables_of(env.facts.database_id).cloned().collect(),
+                sequences: catalog.sequences_of(env.facts.database_id).cloned().collect(),
+                system: system::tables().cloned().collect(),
             };
-            return Relations::of(env, &mut types.iter().filter_map(relation));
+        };
+        if OF_PARENTS.contains(&self.table.name) {
+            found.extend(Vec::from_iter(found.iter().flat_map(|parent| users_of(env, parent.oid()))));
         }
-        let of_class = if self.table.name == "pg_class" { oids(&"oid") } else { None };
-        if let Some(oids) = of_class.or_else(|| BY_OID.iter().find_map(oids)) {
-            let relation = |oid: &Value| match oid {
-                Value::Oid(oid) => env.facts.catalog.relation(*oid),
-                _ => None,
-            };
-            return Relations::of(env, &mut oids.iter().filter_map(relation));
-        }
-        if let Some(names) = BY_NAME.iter().find_map(names) {
-            let own = env.facts.catalog.schemas(env.facts.database_id).map(|schema| schema.id);
-            let schemas: Vec<SchemaId> = own.chain(system::schemas().iter().map(|(id, _)| *id)).collect();
-            let names = names.iter().filter_map(Value::as_str);
-            let mut found = names
-                .flat_map(|name| schemas.iter().filter_map(move |schema| env.facts.catalog.relation_in(*schema, name)));
-            return Relations::of(env, &mut found);
-        }
-        Relations {
-            tables: env.facts.catalog.tables_of(env.facts.database_id).cloned().collect(),
-            sequences: env.facts.catalog.sequences_of(env.facts.database_id).cloned().collect(),
-            system: system::tables().cloned().collect(),
-        }
+        Relations::of(env, found)
     }
-}
 
-impl Asked<'_> {
+    /// The OIDs that the query wants in a column, if it names any.
+    fn oids_of(&self, column: &str) -> Option<Vec<u32>> {
+        self.values_of(column)?
+            .iter()
+            .map(|value| if let Value::Oid(oid) = value { Some(*oid) } else { None })
+            .collect()
+    }
+
+    fn by_oid(&self, env: &Env) -> Option<Vec<Relation>> {
+        let catalog = &env.facts.catalog;
+        if self.table.name == "pg_depend" {
+            return self.dependent(env);
+        }
+        // A row that refers to nothing has the OID 0 there.
+        let references = |column| self.oids_of(column).filter(|oids| !oids.contains(&0));
+        // Drivers ask for the relation of each row type in turn.
+        if let Some(types) = references("reltype") {
+            return Some(
+                types.into_iter().filter_map(|ty| catalog.relation(system::relation_of_type(ty)?.0)).collect(),
+            );
+        }
+        let of_class = if self.table.name == "pg_class" { self.oids_of("oid") } else { None };
+        if let Some(oids) = of_class.or_else(|| BY_OID.iter().find_map(|column| self.oids_of(column))) {
+            return Some(oids.into_iter().filter_map(|oid| catalog.relation(oid)).collect());
+        }
+        if let Some(parents) = references("confrelid") {
+            return Some(parents.into_iter().flat_map(|oid| users_of(env, oid)).collect());
+        }
+        let parents =
+            references("inhparent")?.into_iter().filter_map(|oid| catalog.get::<Table>(catalog.holder(oid)?.id()));
+        Some(parents.flat_map(|parent| catalog.partitions_of(parent)).map(Relation::Table).collect())
+    }
+
+    /// The relations with the wanted names in the wanted schemas, if the query names either.
+    fn by_name(&self, env: &Env) -> Option<Vec<Relation>> {
+        let catalog = &env.facts.catalog;
+        let are_names = |values: &&[Value]| values.len() <= MAX_NAMES && values.iter().all(is_text);
+        let Some(names) = BY_NAME.iter().find_map(|column| self.values_of(column).filter(are_names)) else {
+            let schemas = self.schemas(env)?;
+            let own = schemas.iter().flat_map(|schema| catalog.ids_in(NameKind::Relation, schema.0));
+            let system = system::tables().filter(|table| schemas.contains(&table.schema)).cloned();
+            return Some(own.filter_map(|oid| catalog.relation(oid)).chain(system.map(Relation::Virtual)).collect());
+        };
+        let schemas = self.schemas(env).unwrap_or_else(|| {
+            let own = catalog.schemas(env.facts.database_id).map(|schema| schema.id);
+            own.chain(system::schemas().iter().map(|(id, _)| *id)).collect()
+        });
+        let named = |name| schemas.iter().filter_map(move |schema| catalog.relation_in(*schema, name));
+        Some(names.iter().filter_map(Value::as_str).flat_map(named).collect())
+    }
+
+    fn schemas(&self, env: &Env) -> Option<Vec<SchemaId>> {
+        let columns = if OF_PARENTS.contains(&self.table.name) { &["table_schema"] } else { &BY_SCHEMA[..] };
+        columns.iter().find_map(|column| self.schemas_in(column, env))
+    }
+
+    /// The schemas that the query wants in a column of their names or OIDs, if it names any. They need not exist.
+    pub fn schemas_in(&self, column: &str, env: &Env) -> Option<Vec<SchemaId>> {
+        let mut schemas = Vec::new();
+        for value in self.values_of(column)? {
+            match value {
+                Value::Oid(oid) => schemas.push(SchemaId(*oid)),
+                Value::Text(name) => schemas.extend(env.facts.catalog.schema_named(env.facts.database_id, name)),
+                _ => return None,
+            }
+        }
+        Some(schemas)
+    }
+
     /// For `pg_depend`: the relations whose objects are the dependent or the referenced ones, if the query names any.
     fn dependent(&self, env: &Env) -> Option<Vec<Relation>> {
         let catalog = &env.facts.catalog;
@@ -137,8 +230,7 @@ impl Asked<'_> {
             let table = catalog.table_of_constraint(relation).cloned().map(Relation::Table);
             let relation = table.or_else(|| catalog.relation(relation))?;
             if objects.is_none() {
-                let users = catalog.users_of(Object::whole(relation.oid()));
-                found.extend(users.filter_map(|edge| catalog.relation(catalog.holder(edge.user.id)?.id())));
+                found.extend(users_of(env, relation.oid()));
             }
             found.push(relation);
         }
@@ -146,9 +238,15 @@ impl Asked<'_> {
     }
 }
 
+/// The relations with an object that uses the given relation or one of its columns.
+fn users_of(env: &Env, oid: u32) -> impl Iterator<Item = Relation> {
+    let catalog = &env.facts.catalog;
+    catalog.users_of(Object::whole(oid)).filter_map(move |edge| catalog.relation(catalog.holder(edge.user.id)?.id()))
+}
+
 impl Relations {
     /// These relations, as far as they are in the session's database, each once.
-    fn of(env: &Env, found: &mut dyn Iterator<Item = Relation>) -> Relations {
+    fn of(env: &Env, found: Vec<Relation>) -> Relations {
         let is_own = |schema: SchemaId| {
             env.facts.catalog.schema(schema).is_some_and(|schema| schema.database == env.facts.database_id)
         };

@@ -7,6 +7,7 @@ use crate::settings::plain;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{SchemaId, system};
 use quorate_types::{Array, Type, Value};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Fills the table if this file provides it. Others stay empty.
@@ -50,7 +51,12 @@ pub fn fill(rows: &mut Rows<'_>) {
 }
 
 fn namespaces(rows: &mut Rows<'_>) {
-    let own = rows.env.facts.catalog.schemas(rows.env.facts.database_id).map(|schema| (schema.id, schema.name.clone()));
+    let (catalog, database) = (&rows.env.facts.catalog, rows.env.facts.database_id);
+    let asked = ["oid", "nspname"].iter().find_map(|column| rows.asked.schemas_in(column, rows.env));
+    let ids: BTreeSet<SchemaId> =
+        asked.map_or_else(|| catalog.schemas(database).map(|schema| schema.id).collect(), BTreeSet::from_iter);
+    let own = ids.into_iter().filter_map(|id| catalog.schema(id)).filter(|schema| schema.database == database);
+    let own = own.map(|schema| (schema.id, schema.name.clone()));
     let system = system::schemas().iter().map(|(id, name)| (*id, (*name).to_owned()));
     let schemas: Vec<(SchemaId, String)> = system.chain(own).collect();
     for (id, name) in schemas {

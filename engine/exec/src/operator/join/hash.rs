@@ -132,7 +132,10 @@ impl HashJoin {
         context: &mut Context<'_>,
     ) -> Result<()> {
         let mut right = Operator::new(&self.tree.inputs[1]);
-        if reads_system_table(&self.tree.inputs[1]) && !pairing.keeps_right() {
+        // The schemas that a query names narrow the other system tables more than those narrow the schemas.
+        let narrows_left =
+            matches!(pairing.kind, JoinKind::Inner | JoinKind::Semi) && names_schemas(&self.tree.inputs[1]);
+        if reads_system_table(&self.tree.inputs[1]) && !pairing.keeps_right() && !narrows_left {
             self.ask_for_partners(&mut right, left_keys, right_keys, context).await?;
         }
         // A side that serves all runs of a subquery must not wait for the batch of one.
@@ -141,6 +144,9 @@ impl HashJoin {
         context.env.batching = context.env.batching.take().or(batching);
         let (hashed, is_whole) = hashed?;
         if is_whole {
+            if narrows_left {
+                ask_for_keys(&mut self.left, left_keys, &Vec::from_iter(&hashed.rows), right_keys, context).await?;
+            }
             self.marks = vec![false; if pairing.keeps_right() { hashed.rows.len() } else { 0 }];
             let hashed = self.hashed.insert(Arc::new(hashed));
             context.env.kept.hashed.extend(part.map(|part| (part, hashed.clone())));
@@ -177,20 +183,40 @@ impl HashJoin {
                 return Ok(());
             }
         }
-        for (left, right_key) in left_keys.iter().zip(right_keys) {
-            let Expr::Column { slot, .. } = right_key else { continue };
-            let mut values = Vec::with_capacity(count);
-            for row in self.ahead.iter().flatten() {
-                values.push(context.value(left, row).await?);
-            }
-            right.ask_for(*slot, &values);
+        ask_for_keys(right, right_keys, &Vec::from_iter(self.ahead.iter().flatten()), left_keys, context).await
+    }
+}
+
+/// Tells one side of a join which keys the `rows` of the other side have.
+async fn ask_for_keys(
+    side: &mut Operator,
+    own_keys: &[Expr],
+    rows: &[&Row],
+    keys: &[Expr],
+    context: &mut Context<'_>,
+) -> Result<()> {
+    for (own_key, key) in own_keys.iter().zip(keys) {
+        let Expr::Column { slot, .. } = own_key else { continue };
+        let mut values = Vec::with_capacity(rows.len());
+        for row in rows {
+            values.push(context.value(key, row).await?);
         }
-        Ok(())
+        side.ask_for(*slot, &values);
+    }
+    Ok(())
+}
+
+/// Whether the tree reads some schemas by their keys.
+fn names_schemas(tree: &Tree) -> bool {
+    match &tree.step {
+        Step::VirtualScan { table, keys, .. } => table.name == "pg_namespace" && !keys.is_empty(),
+        Step::Filter(_) | Step::Project(_) => names_schemas(&tree.inputs[0]),
+        _ => false,
     }
 }
 
 /// Up to this many left rows, it pays to generate only the matching rows of a system table.
-const MOST_PARTNERS: usize = 64;
+const MOST_PARTNERS: usize = 512;
 
 fn reads_system_table(tree: &Tree) -> bool {
     match &tree.step {

@@ -91,6 +91,8 @@ pub struct CatalogView {
     constraint_names: OrdSet<(SchemaId, String, u32)>,
     /// The hashes of names of more than 63 bytes, each with the descriptor that has it.
     long_names: OrdSet<(u64, u32)>,
+    /// The descriptors with SQL of an earlier release, which lacks some or all of its name references.
+    unresolved: OrdSet<u32>,
     graph: Graph,
     /// The sequences that belong to columns, as pairs of table id and sequence id.
     owned_sequences: OrdSet<(u32, u32)>,
@@ -253,6 +255,7 @@ impl CatalogView {
         let shared = Shared::new(descriptor);
         self.owned_sequences.extend(owned_sequence(&shared));
         self.long_names.extend(long_names::entries_of(&shared));
+        self.unresolved.extend(has_unresolved_sql(&shared).then_some(id));
         self.descriptors.insert((shared.tag(), id), shared);
     }
 
@@ -279,6 +282,7 @@ impl CatalogView {
         if let Some(owned) = owned_sequence(&descriptor) {
             self.owned_sequences.remove(&owned);
         }
+        self.unresolved.remove(&id);
         self.graph.set(id, Vec::new());
     }
 
@@ -315,11 +319,23 @@ impl CatalogView {
         kinds.flat_map(move |kind| self.ids_in(kind, parent)).filter_map(|id| self.descriptor(id))
     }
 
+    /// The descriptors of a database whose SQL lacks name references.
+    pub fn unresolved(&self, database: DatabaseId) -> impl Iterator<Item = &Shared> {
+        self.note(|| Lookup::Everything);
+        let all = self.unresolved.iter().filter_map(|id| self.descriptor(*id));
+        all.filter(move |it| it.schema().is_some_and(|schema| self.is_in(schema, database)))
+    }
+
     /// Whether a check or foreign key in the schema has this name.
     pub fn has_constraint(&self, schema: SchemaId, name: &str) -> bool {
         self.note(|| Lookup::Everything);
         self.constraint_names.range((schema, name.to_owned(), 0)..=(schema, name.to_owned(), u32::MAX)).next().is_some()
     }
+}
+
+fn has_unresolved_sql(descriptor: &Shared) -> bool {
+    descriptor.stored().into_iter().any(|text| text.is_bare() || !text.is_resolved())
+        || matches!(descriptor, Shared::Routine(routine) if routine.is_unresolved())
 }
 
 fn owned_sequence(descriptor: &Shared) -> Option<(u32, u32)> {
