@@ -100,6 +100,11 @@ impl Client {
         self.post(&Post::Broadcast(broadcast)).await;
     }
 
+    /// Whether a broadcast could reach another node.
+    pub fn has_peers(&self) -> bool {
+        self.router().transport().is_some_and(|transport| !transport.reachable().is_empty())
+    }
+
     /// Sets the listener of this node. Later calls have no effect.
     pub fn listen(&self, listener: Arc<dyn Listener>) {
         self.server().bulletin.listener.get_or_init(|| listener);

@@ -76,6 +76,9 @@ impl Hub {
     /// Like [`Self::hear`], for a transaction of this node. Also announces it to the other nodes.
     pub(super) fn announce(self: &Arc<Self>, id: TxnId) {
         self.hear(id);
+        if !self.client.has_peers() {
+            return;
+        }
         let mut state = self.state.lock();
         let waiting = state.untold;
         state.untold = waiting.max(Some(id));
