@@ -88,7 +88,7 @@ impl State {
 }
 
 fn spans_of(Holder { keys, .. }: &Holder) -> Vec<Span> {
-    if keys.len() <= FEW_KEYS {
+    if keys.len() <= FEW_KEYS && !keys.has_spans() {
         return keys.iter().map(Span::point).collect();
     }
     keys.first().zip(keys.last()).map(|(first, last)| Span::new(first, Span::point(last).end)).into_iter().collect()
@@ -162,7 +162,12 @@ impl Participants {
         let mut results = Vec::with_capacity(reads.len());
         for read in reads {
             results.push(match read {
-                Read::Get { key } => ReadResult::Value(versions.read_at(key, at)?.map(Blob)),
+                Read::Get { .. } if room == 0 => break,
+                Read::Get { key } => {
+                    let value = versions.read_at(key, at)?;
+                    room = room.saturating_sub(value.as_ref().map_or(0, |value| value.len()));
+                    ReadResult::Value(value.map(Blob))
+                }
                 Read::Scan { span, .. } if room == 0 => unread(span),
                 Read::Scan { span, limit, reverse } => {
                     let limits = limits_of(*limit, room);

@@ -6,19 +6,18 @@ use super::state::State;
 use super::wait::Waiting;
 use crate::api::{Blob, Read, ReadResult, Reply, TxnMeta};
 use crate::columns::survives;
-use crate::lock::{self, Change, Vacancy};
-use crate::mvcc::{self, Limits, Looked, Scanned, Tombstones, Unresolved, Versions};
+use crate::lock::{self, Change};
+use crate::mvcc::{self, Limits, Looked, Scanned, Versions};
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Error, Span};
-use std::borrow::Cow;
+use quorate_storage::{Error, Feature, Span};
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Bytes after which the scans of a request stop. This keeps the reply small and frees the thread, which may be the
+/// Bytes after which the reads of a request stop. This keeps the reply small and frees the thread, which may be the
 /// network's.
 pub(super) const SCAN_BYTES: usize = 1 << 20;
 /// Bytes that a refresh checks before it reports its progress. A refresh that outlasted its caller's time-out would
@@ -27,23 +26,18 @@ const REFRESH_BYTES: usize = 4 << 20;
 /// Reads the newest state, whatever its ID.
 pub(super) const NEWEST: TxnId = TxnId(u64::MAX);
 
-/// The number of tombstones that a scan must skip before their span is worth remembering.
-const MANY_TOMBSTONES: usize = 4;
-
 /// From this many spans in a request on, one cursor for all is cheaper than a scan for each.
 const MANY_SPANS: usize = 8;
 
 /// The results of a request's reads.
 #[derive(Debug, Default)]
 pub(super) struct Evaluated {
-    /// In the order of the reads.
+    /// In the order of the reads, up to the first get for which the reply has no room.
     pub results: Vec<ReadResult>,
     /// The greatest ID of the newest versions visited.
     pub greatest: TxnId,
     /// The greatest ID of the newest versions of the keys in the results.
     pub shown: TxnId,
-    /// The vacant spans at which scans began, for [`Participant::note_vacant`].
-    pub vacant: Vec<Vacancy>,
 }
 
 impl Evaluated {
@@ -52,30 +46,10 @@ impl Evaluated {
         self.shown = self.shown.max(shown);
     }
 
-    /// Scans `span`, skipping the tombstones that are `known` from an earlier scan, and notes those that this scan
-    /// finds.
-    fn scan(
-        &mut self,
-        span: &Span,
-        reverse: bool,
-        known: Option<Vacancy>,
-        read: impl FnOnce(&Span) -> Result<Scanned, Error>,
-    ) -> Result<ReadResult, Error> {
-        let mut rest = Cow::Borrowed(span);
-        match &known {
-            Some(known) if reverse => rest.to_mut().end.clone_from(&known.span.start),
-            Some(known) => rest.to_mut().start.clone_from(&known.span.end),
-            None => {}
-        }
-        let scanned = read(&rest)?;
-        let since = known.as_ref().map_or(TxnId(0), |known| known.since);
-        self.saw((scanned.greatest.max(since), scanned.shown));
-        // A scan that ends inside the known vacancy learns nothing new; noting its part would only hide the rest.
-        if rest.start < rest.end && (known.is_some() || scanned.tombstones.keys >= MANY_TOMBSTONES) {
-            self.vacant.push(joined(known, rest.into_owned(), reverse, scanned.tombstones));
-        }
+    fn result_of(&mut self, scanned: Scanned) -> ReadResult {
+        self.saw((scanned.greatest, scanned.shown));
         let pairs = scanned.pairs.into_iter().map(|(key, value)| (Blob(key), Blob(value))).collect();
-        Ok(ReadResult::Pairs { pairs, resume: scanned.resume })
+        ReadResult::Pairs { pairs, resume: scanned.resume }
     }
 }
 
@@ -108,11 +82,10 @@ impl Participant {
             admitted
         });
         let unresolved = admission.await?;
-        let evaluated = self.evaluate_reads(reads, at, unresolved.as_deref());
-        let Evaluated { results, vacant, .. } = evaluated.map_err(|error| self.failed(error))?;
+        let evaluated = self.evaluate_reads(reads, at, Versions::new(self.engine.as_ref(), unresolved.as_deref()));
+        let Evaluated { results, .. } = evaluated.map_err(|error| self.failed(error))?;
         self.still_whole(at)?;
         self.current(view.descriptor.generation)?;
-        self.note_vacant(vacant, at);
         Ok(Reply::Rows { results, newest: None, drawn: None, speculated: None })
     }
 
@@ -163,13 +136,7 @@ impl Participant {
     }
 
     /// Reads from the engine as of `at`, once the reads are admitted.
-    pub(super) fn evaluate_reads(
-        &self,
-        reads: &[Read],
-        at: TxnId,
-        unresolved: Option<&Unresolved>,
-    ) -> Result<Evaluated, Error> {
-        let versions = Versions::new(self.engine.as_ref(), unresolved);
+    pub(super) fn evaluate_reads(&self, reads: &[Read], at: TxnId, versions: Versions<'_>) -> Result<Evaluated, Error> {
         if reads.len() >= MANY_SPANS
             && let Some(evaluated) = self.scan_in_key_order(versions, reads, at)?
         {
@@ -179,20 +146,19 @@ impl Participant {
         let mut room = SCAN_BYTES;
         for read in reads {
             let result = match read {
+                Read::Get { .. } if room == 0 && self.store.version().has(Feature::BoundedGets) => break,
                 Read::Get { key } => {
                     let (result, ids) = get(versions, key, at)?;
                     evaluated.saw(ids);
+                    if let ReadResult::Value(Some(value)) = &result {
+                        room = room.saturating_sub(value.len());
+                    }
                     result
                 }
                 Read::Scan { span, .. } if room == 0 => unread(span),
                 Read::Scan { span, limit, reverse } => {
                     let limits = limits_of(*limit, room);
-                    let known = {
-                        let state = self.state.lock();
-                        state.vacant.at_border(span, *reverse, at, &state.recent)
-                    };
-                    let result =
-                        evaluated.scan(span, *reverse, known, |rest| versions.scan_at(rest, at, *reverse, limits))?;
+                    let result = evaluated.result_of(versions.scan_at(span, at, *reverse, limits)?);
                     if reads.len() > 1 {
                         room = room_after(&result, limits);
                     }
@@ -221,19 +187,14 @@ impl Participant {
         let (true, Some((first, ..)), Some((last, ..))) = (are_disjoint, scans.first(), scans.last()) else {
             return Ok(None);
         };
-        // Taken before the cursor is opened, so that the cursor's state is no older than these vacancies.
-        let known: Vec<Option<Vacancy>> = {
-            let state = self.state.lock();
-            scans.iter().map(|(span, ..)| state.vacant.at_border(span, false, at, &state.recent)).collect()
-        };
-        let mut cursor = versions.span_cursor(&Span { start: first.start.clone(), end: last.end.clone() });
+        let mut cursor = versions.span_cursor(&Span { start: first.start.clone(), end: last.end.clone() }, at);
         let results = reads.iter().map(|_| ReadResult::Value(None)).collect();
         let (mut evaluated, mut room) = (Evaluated { results, ..Evaluated::default() }, SCAN_BYTES);
-        for ((span, limit, place), known) in scans.into_iter().zip(known) {
+        for (span, limit, place) in scans {
             let limits = limits_of(limit, room);
             let result = match room {
                 0 => unread(span),
-                _ => evaluated.scan(span, false, known, |rest| versions.scan_next(&mut *cursor, rest, at, limits))?,
+                _ => evaluated.result_of(versions.scan_next(&mut *cursor, span, at, limits)?),
             };
             room = room_after(&result, limits);
             if room == 0 && !is_sorted {
@@ -242,14 +203,6 @@ impl Participant {
             evaluated.results[place] = result;
         }
         Ok(Some(evaluated))
-    }
-
-    /// Records the vacancies that successful reads as of `at` found.
-    pub(super) fn note_vacant(&self, vacant: Vec<Vacancy>, at: TxnId) {
-        if !vacant.is_empty() {
-            let mut state = self.state.lock();
-            vacant.into_iter().for_each(|vacancy| state.vacant.note(vacancy, at));
-        }
     }
 
     /// Checks that reads at `from` are still valid at `to`, and promises them there.
@@ -356,20 +309,4 @@ fn get(versions: Versions<'_>, key: &[u8], at: TxnId) -> Result<(ReadResult, (Tx
     let value = version.and_then(|version| version.value).map(Blob);
     let shown = if value.is_some() { id } else { TxnId(0) };
     Ok((ReadResult::Value(value), (id, shown)))
-}
-
-/// Joins the known vacancy at the edge of a scan with the tombstones that the scan found in the `rest`.
-fn joined(known: Option<Vacancy>, rest: Span, reverse: bool, met: Tombstones) -> Vacancy {
-    let met_in = match met.next {
-        None => rest,
-        Some(next) if reverse => Span { start: Span::point(&next).end, end: rest.end },
-        Some(next) => Span { start: rest.start, end: next.to_vec() },
-    };
-    let Some(Vacancy { span: known, since }) = known else { return Vacancy { span: met_in, since: met.greatest } };
-    let span = if reverse {
-        Span { start: met_in.start, end: known.end }
-    } else {
-        Span { start: known.start, end: met_in.end }
-    };
-    Vacancy { span, since: since.max(met.greatest) }
 }

@@ -20,7 +20,7 @@ const MOST_ROWS: usize = 256;
 /// The rows that the map has room for at first, so that it need not grow in a typical transaction.
 const FIRST_ROWS: usize = 28;
 /// The longest row kept, in bytes.
-const LONGEST: usize = 16 << 10;
+pub(super) const LONGEST: usize = 16 << 10;
 
 /// Rows as of one S.
 #[derive(Debug, Default)]

@@ -14,6 +14,7 @@
 //! Invariant: S does not move while a lock is postponed, since a statement may be about to write the row that it has read.
 
 use super::client::Client;
+use super::get_many::Values;
 use super::handle::Transaction;
 use super::named::Keeper;
 use super::options::{Isolation, TxnOptions};
@@ -170,7 +171,8 @@ impl Transaction {
         for (mode, keys) in by_mode {
             if taken.is_ok() {
                 let no_columns = Some(Arc::from([]));
-                taken = reader.read_many(&keys, Some((mode, LockWait::NoWait)), &no_columns, false).await.map(drop);
+                let lock = Some((mode, LockWait::NoWait));
+                taken = reader.read_many(&keys, lock, &no_columns, false, Values::PRESENCE).await.map(drop);
             }
         }
         drop(reader);

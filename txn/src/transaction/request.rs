@@ -29,6 +29,15 @@ pub(super) struct Rows {
 }
 
 impl Rows {
+    /// The size of its keys and values.
+    pub fn bytes(&self) -> usize {
+        let size = |result: &ReadResult| match result {
+            ReadResult::Value(value) => value.as_ref().map_or(0, |value| value.len()),
+            ReadResult::Pairs { pairs, .. } => pairs.iter().map(|(key, value)| key.len() + value.len()).sum(),
+        };
+        self.results.iter().map(size).sum()
+    }
+
     pub fn unlocked(results: Vec<ReadResult>) -> Rows {
         Rows { grant: None, results, newest: None, drawn: None, speculated: None, after: TxnId(0) }
     }

@@ -98,9 +98,13 @@ impl Checker {
                 true => index.row_key_in(&primary, key),
                 false => index.row_key_of(&primary, entry),
             };
-            let keys =
+            let keys: Vec<_> =
                 page.pairs.iter().map(|(key, entry)| row_key(key, entry).unwrap_or_else(|_| primary.clone())).collect();
-            for ((key, entry), stored) in page.pairs.iter().zip(context.txn.get_many(keys, None).await?) {
+            let part = context.txn.get_part(&keys, None, &None).await?;
+            if let Some((unchecked, _)) = page.pairs.get(part.len()) {
+                rest = Some(Span { start: unchecked.to_vec(), ..Span::prefix(&index.prefix) });
+            }
+            for ((key, entry), stored) in page.pairs.iter().zip(part) {
                 let Some(stored) = stored else {
                     self.fail(subject, key, "leads to no row");
                     continue;

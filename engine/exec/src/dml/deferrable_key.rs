@@ -61,7 +61,7 @@ pub(super) async fn verify(
         return Ok(());
     };
     if txn.has_firm_locks() {
-        let unique = UniqueKey { key: entries.prefix_key(&checks[at].values), is_prefix: true };
+        let unique = UniqueKey { key: entries.prefix_key(&checks[at].values), is_prefix: true, is_of_row: false };
         let found = first_entries(txn, vec![Scan { limit: Some(2), ..Scan::all(Span::prefix(&unique.key)) }]).await?;
         let primary = IndexLayout::new(table, &table.primary);
         let rows = found

@@ -59,7 +59,9 @@ impl Inserter {
         let written = match &insert.on_conflict {
             None => writer.apply(context, &mut changes).await,
             Some(clause) => {
-                boxed(|| conflict::apply(context, &mut writer, clause, &mut changes, &mut self.touched)).await
+                let returning = insert.returning.as_deref().unwrap_or_default();
+                boxed(|| conflict::apply(context, &mut writer, clause, returning, &mut changes, &mut self.touched))
+                    .await
             }
         };
         self.place = writer.place;

@@ -16,7 +16,7 @@ fn restart_if(has_changed: bool) -> Result<()> {
 
 /// The newest values of keys, which do not stay locked.
 pub(super) async fn newest_values(txn: &mut Transaction, keys: &[Vec<u8>]) -> Result<Vec<Option<Bytes>>> {
-    Ok(txn.lock_newest(keys, LockMode::KeyShare, KeepLocks::Nothing).await?.values)
+    Ok(txn.read_newest(keys).await?.values)
 }
 
 /// The key of the row that has a unique key, from the value of that key.
@@ -39,7 +39,7 @@ pub(super) async fn await_writers(txn: &mut Transaction, rows: &[Vec<u8>], keys:
     }
     restart_if(keys.iter().any(|unique| unique.is_prefix))?;
     let keys = Vec::from_iter(keys.iter().map(|unique| unique.key.clone()));
-    restart_if(newest_values(txn, &keys).await?.contains(&None))
+    restart_if(txn.lock_newest(&keys, LockMode::KeyShare, KeepLocks::Nothing).await?.values.contains(&None))
 }
 
 /// Like [`await_writers`], for a key of a secondary index that is about to be reported as a duplicate.
@@ -52,7 +52,7 @@ pub(super) async fn await_duplicate(
     let mut entries = if unique.is_prefix {
         find_keys(txn, std::slice::from_ref(&unique), None).await?
     } else {
-        let newest = txn.lock_newest(std::slice::from_ref(&unique.key), LockMode::KeyShare, KeepLocks::Nothing).await?;
+        let newest = txn.read_newest(std::slice::from_ref(&unique.key)).await?;
         restart_if(newest.is_newer && newest.values == [None])?;
         newest.values
     };
@@ -61,15 +61,15 @@ pub(super) async fn await_duplicate(
     await_writers(txn, &[row_with(layout, Some(index), &unique, &entry)?], &[&unique]).await
 }
 
-/// Locks rows against their deletion. Returns their values at S, and whether one has been updated since.
+/// Locks rows against their deletion. Returns an empty value for each that exists at S, and whether one has been updated since.
 pub(super) async fn lock_rows(txn: &mut Transaction, rows: &[Vec<u8>]) -> Result<(Vec<Option<Bytes>>, bool)> {
     let no_columns = Some([].into());
-    match txn.get_many_columns(rows, Some((LockMode::KeyShare, LockWait::Wait)), &no_columns).await {
+    match txn.get_presence(rows, Some((LockMode::KeyShare, LockWait::Wait)), &no_columns).await {
         Err(TxnError::RestartStatement) if txn.has_firm_locks() => {}
         found => return Ok((found?, false)),
     }
     let newest = txn.lock_newest(rows, LockMode::KeyShare, KeepLocks::All).await?.values;
-    let found = txn.get_many_columns(rows, None, &no_columns).await?;
+    let found = txn.get_presence(rows, None, &no_columns).await?;
     restart_if(found.iter().zip(&newest).any(|(found, newest)| found.is_some() != newest.is_some()))?;
     Ok((found, true))
 }
@@ -95,8 +95,8 @@ pub(super) async fn lock_children(
     let rows = Vec::from_iter(children.iter().map(|child| layout.primary.row_key(child)));
     let (_, is_updated) = lock_rows(txn, &rows).await?;
     if is_updated {
-        let values = newest_values(txn, &rows).await?;
-        for (child, value) in children.iter().zip(values) {
+        for (child, row) in children.iter().zip(rows) {
+            let value = newest_values(txn, &[row]).await?.pop().flatten();
             let newest = value.map(|value| layout.decode(&value)).transpose()?;
             restart_if(newest.is_none_or(|newest| places.iter().any(|at| newest[*at] != child[*at])))?;
         }

@@ -8,7 +8,8 @@ use crate::eval::kept::Members;
 use crate::eval::{Context, truth};
 use crate::memory::{HASHED, LISTED, MemoryCharge};
 use crate::program::{Step, Tree};
-use quorate_planner::plan::{ApplyKind, CompareOp};
+use quorate_planner::plan::{ApplyKind, CompareOp, Expr};
+use quorate_txn::transaction::PART_BYTES;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::sync::Arc;
@@ -19,6 +20,8 @@ pub struct Apply {
     input: Operator,
     /// Rows of the input that have no value yet.
     rest: std::vec::IntoIter<Row>,
+    /// The rest of a batch whose values were too wide to be held at once, as [`Apply::next_batch`] returns it.
+    begun: Option<(Vec<Row>, Vec<usize>)>,
     size: BatchSize,
     subquery: Dependent,
     once: Option<Once>,
@@ -45,6 +48,7 @@ impl Apply {
             rest: Vec::new().into_iter(),
             size: BatchSize::default(),
             subquery,
+            begun: None,
             once: None,
             memory: None,
         }
@@ -61,23 +65,14 @@ impl Apply {
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
         let Step::Apply(kind, correlated, guard) = &tree.step else { return Ok(None) };
-        if self.rest.len() == 0 {
-            let Some(batch) = self.subquery.next_outer(&mut self.input, context).await? else { return Ok(None) };
-            self.rest = batch.into_iter();
-        }
-        let size = if context.env.calls_row_by_row() { 1 } else { self.size.take() };
-        let mut batch: Vec<Row> = self.rest.by_ref().take(size).collect();
-        let mut reached = Vec::with_capacity(batch.len());
-        for (place, row) in batch.iter().enumerate() {
-            let is_reached = match guard {
-                Some(guard) => context.holds(guard, row).await?,
-                None => true,
-            };
-            reached.extend(is_reached.then_some(place));
-        }
+        let Some((mut batch, reached)) = self.next_batch(guard.as_ref(), context).await? else { return Ok(None) };
         let (mut memory, mut values) = (context.reserve("a subquery"), vec![Value::Null; batch.len()]);
         let mut reached = &reached[..];
         while let Some(&first) = reached.first() {
+            if memory.bytes() >= PART_BYTES {
+                self.begun = Some((batch.split_off(first), reached.iter().map(|place| place - first).collect()));
+                break;
+            }
             let mut made = Vec::new();
             if *correlated {
                 let mut outer = Vec::new();
@@ -96,6 +91,32 @@ impl Apply {
         }
         batch.iter_mut().zip(values).for_each(|(row, value)| row.push(value));
         Ok(Some(batch))
+    }
+
+    /// The next rows of the input, and the positions of those that pass the guard.
+    async fn next_batch(
+        &mut self,
+        guard: Option<&Expr>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<(Vec<Row>, Vec<usize>)>> {
+        if self.begun.is_some() {
+            return Ok(self.begun.take());
+        }
+        if self.rest.len() == 0 {
+            let Some(batch) = self.subquery.next_outer(&mut self.input, context).await? else { return Ok(None) };
+            self.rest = batch.into_iter();
+        }
+        let size = if context.env.calls_row_by_row() { 1 } else { self.size.take() };
+        let batch: Vec<Row> = self.rest.by_ref().take(size).collect();
+        let mut reached = Vec::with_capacity(batch.len());
+        for (place, row) in batch.iter().enumerate() {
+            let is_reached = match guard {
+                Some(guard) => context.holds(guard, row).await?,
+                None => true,
+            };
+            reached.extend(is_reached.then_some(place));
+        }
+        Ok(Some((batch, reached)))
     }
 
     async fn shared_value(&mut self, context: &mut Context<'_>, kind: &ApplyKind, row: &Row) -> Result<Value> {

@@ -80,12 +80,13 @@ impl Batching {
     pub(super) async fn send(&mut self, txn: &mut Transaction) -> Result<bool> {
         let mut has_room = true;
         for reads in &mut self.by_columns {
-            let keys = Vec::from_iter(std::mem::take(&mut reads.wanted_rows));
-            if !keys.is_empty() {
-                let values = txn.get_many_columns(&keys, None, &reads.columns).await?;
-                self.memory.grow(keys.len() * HASHED + values.iter().flatten().map(Bytes::len).sum::<usize>())?;
-                reads.rows.extend(keys.into_iter().zip(values));
+            let mut keys = Vec::from_iter(std::mem::take(&mut reads.wanted_rows));
+            while !keys.is_empty() && self.memory.bytes() <= ANSWER_BYTES {
+                let values = txn.get_part(&keys, None, &reads.columns).await?;
+                self.memory.grow(values.len() * HASHED + values.iter().flatten().map(Bytes::len).sum::<usize>())?;
+                reads.rows.extend(keys.drain(..values.len()).zip(values));
             }
+            has_room &= keys.is_empty();
             let (mut scans, mut seen) = (std::mem::take(&mut reads.wanted_pages), BTreeSet::new());
             scans.retain(|scan| seen.insert(key_of(scan)));
             while !scans.is_empty() {
@@ -160,7 +161,7 @@ impl Context<'_> {
         Ok(self.reader().get_columns(key, lock, columns).await?)
     }
 
-    /// Like [`Transaction::get_many_columns`].
+    /// Like [`Transaction::get_part`].
     pub(super) async fn get_rows(
         &mut self,
         keys: &[Vec<u8>],
@@ -172,7 +173,7 @@ impl Context<'_> {
         {
             return Ok(values);
         }
-        Ok(self.reader().get_many_columns(keys, lock, columns).await?)
+        Ok(self.reader().get_part(keys, lock, columns).await?)
     }
 
     /// Like [`Transaction::scan_columns`].

@@ -219,19 +219,24 @@ impl LockOperator {
         if scan.table.partition_of.is_some() && self.entered.insert(scan.table.id.0) {
             enter_partition(context.txn, context.env, &scan.table, Reliance::Lock).await?;
         }
-        let values = context.reader().get_many_columns(&group.keys, lock_request(scan.lock), &layout.used).await;
-        self.is_outdated = matches!(values, Err(TxnError::Retry(RetryReason::ReadConflict)));
-        let may_differ = scan.skips_locked() && has_moved(context);
-        for ((key, places), value) in group.keys.iter().zip(&group.rows).zip(values?) {
-            let is_held = value.is_some() && hold(scan, key, context)?;
-            for at in places {
-                let is_newer = match (&value, &rows[*at]) {
-                    (Some(value), Some(row)) if may_differ => differs(leaf, layout, value, row)?,
-                    _ => false,
-                };
-                self.has_skipped_newer |= is_newer;
-                if is_newer || !is_held {
-                    rows[*at] = None;
+        let mut done = 0;
+        while done < group.keys.len() {
+            let values = context.reader().get_part(&group.keys[done..], lock_request(scan.lock), &layout.used).await;
+            self.is_outdated = matches!(values, Err(TxnError::Retry(RetryReason::ReadConflict)));
+            let may_differ = scan.skips_locked() && has_moved(context);
+            for value in values? {
+                let (key, places) = (&group.keys[done], &group.rows[done]);
+                done += 1;
+                let is_held = value.is_some() && hold(scan, key, context)?;
+                for at in places {
+                    let is_newer = match (&value, &rows[*at]) {
+                        (Some(value), Some(row)) if may_differ => differs(leaf, layout, value, row)?,
+                        _ => false,
+                    };
+                    self.has_skipped_newer |= is_newer;
+                    if is_newer || !is_held {
+                        rows[*at] = None;
+                    }
                 }
             }
         }

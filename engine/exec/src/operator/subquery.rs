@@ -21,6 +21,7 @@ use crate::memory::MemoryCharge;
 use crate::program::{Step, Tree};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{AggregateCall, ApplyKind, Expr, IndexSpan, Scan, SortKey, TableFunction};
+use quorate_txn::transaction::PART_BYTES;
 use quorate_types::error::Result;
 use quorate_types::stack;
 use std::sync::Arc;
@@ -109,7 +110,7 @@ impl Subquery {
             held += rows.len();
             results.push(rows);
             self.is_remote = context.txn.requests().remote > before;
-            if self.is_remote || held >= BATCH || memory.must_spill() {
+            if self.is_remote || held >= BATCH || memory.bytes() >= PART_BYTES || memory.must_spill() {
                 break;
             }
         }
@@ -128,7 +129,8 @@ impl Subquery {
             let (mut held, mut at) = (0, 0);
             while at < results.len() {
                 let Some(batching) = &mut context.env.batching else { break };
-                if at > 0 && (held > HELD_ROWS || batching.wanted() > ROUND_READS) {
+                let is_full = results[at].is_none() && memory.bytes() >= PART_BYTES;
+                if at > 0 && (is_full || held > HELD_ROWS || batching.wanted() > ROUND_READS) {
                     results.truncate(at);
                     self.width = at;
                     break;

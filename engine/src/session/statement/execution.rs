@@ -19,10 +19,12 @@ use quorate_exec::{MemoryCharge, Outcome, Run};
 use quorate_net::runtime::boxed;
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::{Plan, PlanBody};
+use quorate_txn::transaction::PART_BYTES;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Rows that are pulled before the first is shown, so that small results end (and commit) at once.
+/// Rows that are pulled before the first is shown, so that small results end (and commit) at once. Wide rows end
+/// earlier, at [`PART_BYTES`] beyond the first batch.
 const FIRST_ROWS: usize = 256;
 /// When an implicit transaction ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -243,10 +245,14 @@ impl Session {
         let env = self.env(params.to_vec())?;
         let mut run = Run::new(planned.program.clone(), env);
         let mut rows = Vec::new();
-        while rows.len() < FIRST_ROWS {
+        let mut bytes = 0;
+        while rows.len() < FIRST_ROWS && bytes < PART_BYTES {
             match self.pull(&mut run).await? {
                 Outcome::Rows(more) if rows.is_empty() => rows = more,
-                Outcome::Rows(more) => rows.extend(more),
+                Outcome::Rows(more) => {
+                    bytes += more.iter().flatten().map(Value::heap_size).sum::<usize>();
+                    rows.extend(more);
+                }
                 Outcome::Done => return Ok(Attempted::Finished(tag_of(&run), rows)),
             }
             if !matches!(run.program().plan.body, PlanBody::Query(_) | PlanBody::CopyTo(_)) {

@@ -9,6 +9,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Seed { workload: "skew", seed: 1, within: Some(200) },
     },
     Mutation {
+        name: "unanswered-gets-absent",
+        what: "the keys for which a reply has no room are taken for absent",
+        finder: Finder::Test("wide_values_come_in_bounded_parts"),
+    },
+    Mutation {
         name: "batch-unnoted",
         what: "of the spans that one request reads, only the first enters the read set",
         finder: Finder::Seed { workload: "batch", seed: 1, within: None },
@@ -59,19 +64,34 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Seed { workload: "index", seed: 8, within: Some(200) },
     },
     Mutation {
-        name: "vacancies-unchecked",
-        what: "scans step over deleted keys that were written again",
-        finder: Finder::Seed { workload: "index", seed: 0, within: Some(200) },
-    },
-    Mutation {
-        name: "vacancies-backdated",
-        what: "scans step over keys that were deleted after their ID",
+        name: "dead-span-uncut",
+        what: "scans seek over deleted keys that were written again",
         finder: Finder::Test("scans_find_the_keys_of_their_id"),
     },
     Mutation {
-        name: "vacancy-cut-late",
-        what: "a descending scan steps over all but the least of the deleted keys that were written again",
-        finder: Finder::Test("scans_find_the_keys_of_their_id"),
+        name: "dead-span-backdated",
+        what: "scans seek over keys that were deleted after their ID",
+        finder: Finder::Test("an_older_scan_pays_for_the_deletions_since_its_id"),
+    },
+    Mutation {
+        name: "dead-span-after-view",
+        what: "a scan seeks over keys that were deleted after it began",
+        finder: Finder::Test("a_scan_keeps_the_rows_of_its_view"),
+    },
+    Mutation {
+        name: "aborted-tombstones-skipped",
+        what: "scans seek over the deletions of an aborted large commit",
+        finder: Finder::Test("a_run_of_aborted_deletions_hides_no_row"),
+    },
+    Mutation {
+        name: "refresh-skips-deletions",
+        what: "a refresh seeks over the deletions in its interval",
+        finder: Finder::Test("a_refresh_finds_a_run_of_deletions_and_skips_earlier_ones"),
+    },
+    Mutation {
+        name: "lock-skips-deletions",
+        what: "a locking scan does not report the deletions since its S",
+        finder: Finder::Test("a_locking_scan_is_as_new_as_the_deletions_in_its_own_span"),
     },
     Mutation {
         name: "history-unfenced",

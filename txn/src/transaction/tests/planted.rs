@@ -1,6 +1,6 @@
 //! Tests of this folder fail when the bug that they guard against is planted.
 
-use super::{history, ranges, recovery, votes};
+use super::{history, ranges, recovery, sizes, votes};
 use quorate_storage::mutation::assert_noticed;
 
 #[test]
@@ -37,4 +37,9 @@ fn hold_ignored() {
 #[test]
 fn hold_unfenced() {
     assert_noticed("hold-unfenced", history::a_hold_keeps_changes_until_it_is_older_than_the_limit);
+}
+
+#[test]
+fn unanswered_gets_absent() {
+    assert_noticed("unanswered-gets-absent", sizes::wide_values_come_in_bounded_parts);
 }

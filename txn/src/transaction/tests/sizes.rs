@@ -3,7 +3,8 @@
 use super::single::names;
 use super::world::{World, key};
 use crate::trace::{Event, Phase};
-use crate::{CommitPath, CommitProtocol, Committed, Error, Reason, Scan, TxnOptions, WriteBatch};
+use crate::transaction::PART_BYTES;
+use crate::{CommitPath, CommitProtocol, Committed, Error, LockMode, LockWait, Reason, Scan, TxnOptions, WriteBatch};
 use quorate_storage::Span;
 
 #[tokio::test(start_paused = true)]
@@ -155,4 +156,40 @@ async fn a_scan_finds_its_rows_among_pages_of_newer_ones() {
         let scan = Scan { limit, reverse, ..Scan::all(Span::new([0x10], [0xff])) };
         assert_eq!(names(&mut reader, scan).await, ["2500 old"]);
     }
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn wide_values_come_in_bounded_parts() {
+    const WIDE: usize = 600_000;
+    let world = World::new(7, 1).await;
+    let keys = Vec::from_iter((0..30).map(|number| key(number % 3, &format!("{number:02}"))));
+    let length = |number: usize| (number % 7 > 0).then_some(WIDE + number);
+    let mut writer = world.begin().await;
+    for (number, key) in keys.iter().enumerate() {
+        writer.write(key, length(number).map(|length| vec![0; length]).as_deref());
+    }
+    let read_all = async |txn: &mut crate::Transaction, lock| {
+        let mut lengths = Vec::new();
+        while lengths.len() < keys.len() {
+            let part = txn.get_part(&keys[lengths.len()..], lock, &None).await.unwrap();
+            assert!(!part.is_empty() && part.iter().flatten().count() * WIDE < 2 * PART_BYTES);
+            lengths.extend(part.into_iter().map(|value| Some(value?.len())));
+        }
+        assert_eq!(lengths, Vec::from_iter((0..keys.len()).map(length)));
+        let page = txn.scan(Scan { limit: Some(99), ..Scan::all(Span::new([0x10], [0xff])) }).await.unwrap();
+        assert!(page.resume.is_some() && page.pairs.len() * WIDE < 2 * PART_BYTES);
+    };
+    read_all(&mut writer, None).await;
+    writer.commit().await.unwrap();
+    for lock in [None, Some((LockMode::Update, LockWait::Wait))] {
+        let mut reader = world.begin().await;
+        read_all(&mut reader, lock).await;
+        reader.rollback().await;
+    }
+    // The keys of the last round are validated like those of the first.
+    let mut reader = world.begin().await;
+    assert_eq!(reader.get_presence(&keys, None, &None).await.unwrap().iter().flatten().count(), 25);
+    world.write(&[(&keys[29], "changed")]).await;
+    reader.put(key(0, "derived"), Vec::new());
+    assert!(matches!(reader.commit().await, Err(Error::Retry(_))));
 }

@@ -6,8 +6,8 @@ use super::rows::Rows;
 use super::{Row, Target};
 use crate::dml::partition;
 use crate::dml::store::Store;
+use crate::dml::stored_rows::StoredRows;
 use crate::eval::{Context, Env};
-use bytes::Bytes;
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::partition::Route;
 use quorate_storage::Span;
@@ -79,8 +79,7 @@ async fn read(
     let index = layout.index(chosen);
     let prefixes = BTreeSet::from_iter(keys.iter().map(|key| index.key_from(&places, key)));
     if chosen.is_none() && is_whole {
-        let values = txn.get_many(prefixes.into_iter().collect(), None).await?;
-        return offer(target, store, values.into_iter().flatten(), rows).await;
+        return offer(txn, target, store, StoredRows::of_keys(prefixes.into_iter().collect()), rows).await;
     }
     let mut open: Vec<Span> = prefixes.iter().rev().map(|prefix| Span::prefix(prefix)).collect();
     while !open.is_empty() && !rows.is_complete() {
@@ -91,15 +90,7 @@ async fn read(
             values.extend(page.pairs.into_iter().map(|(_, value)| value));
             open.extend(page.resume);
         }
-        if chosen.is_none() {
-            offer(target, store, values.into_iter(), rows).await?;
-            continue;
-        }
-        for entries in values.chunks(PAGE) {
-            let keys = entries.iter().map(|entry| index.row_key_of(&layout.primary.prefix, entry));
-            let values = txn.get_many(keys.collect::<Result<_>>()?, None).await?;
-            offer(target, store, values.into_iter().flatten(), rows).await?;
-        }
+        offer(txn, target, store, StoredRows::of_entries(layout, chosen, values)?, rows).await?;
     }
     Ok(())
 }
@@ -123,12 +114,13 @@ fn best_index(store: Store<'_>, places: &[usize]) -> (Option<usize>, bool) {
 }
 
 async fn offer(
+    txn: &mut Transaction,
     target: &Target<'_>,
     store: Store<'_>,
-    values: impl Iterator<Item = Bytes>,
+    mut values: StoredRows,
     rows: &mut Rows<'_>,
 ) -> Result<()> {
-    for value in values {
+    while let Some(value) = values.next(txn).await? {
         interrupt::turn(8).await?;
         let row = store.layout.decode(&value)?;
         rows.offer(match store.leaf {

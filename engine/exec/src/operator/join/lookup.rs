@@ -1,9 +1,9 @@
 //! Join with rows found by keys made from the left rows, a batch of keys at a time.
 //!
 //! ```text
-//!   a whole unique key   get_many    one request for each range
+//!   a whole unique key   get_part    one request for each range
 //!   a part of a key      scan_many   likewise; a key with more matches than a page holds continues alone
-//!   a secondary index    then one get_many for the rows of all keys
+//!   a secondary index    then one get_part for the rows of all keys
 //! ```
 //! Batches begin at the number of rows that a LIMIT above expects, and double. After many of them the join may hash its table
 //! (`adaptive.rs`).
@@ -213,7 +213,7 @@ impl TableSide<'_> {
         is_whole && (self.layout.is_primary || (index.unique && !index.deferrable))
     }
 
-    /// The partner of each key.
+    /// The partner of each of the leading keys; at least one key is read.
     async fn read_points(&self, keys: &[Vec<u8>], context: &mut Context<'_>) -> Result<Vec<Partners>> {
         let (scan, layout) = (self.scan, self.layout);
         if !layout.is_primary {
@@ -223,11 +223,12 @@ impl TableSide<'_> {
                 let pairs = Vec::from_iter(value.map(|value| (Bytes::copy_from_slice(key), value)));
                 pages.push(Page { pairs, resume: None });
             }
-            return self.rows_of(pages, context).await;
+            return self.rows_of(pages, &[], context).await;
         }
         let mut partners = Vec::new();
         partners.resize_with(keys.len(), Partners::default);
-        points::read_many(scan, layout, keys, &mut |at, row| partners[at].rows = vec![row], context).await?;
+        let part = points::read_part(scan, layout, keys, &mut |at, row| partners[at].rows = vec![row], context).await?;
+        partners.truncate(part.keys);
         Ok(partners)
     }
 
@@ -248,22 +249,44 @@ impl TableSide<'_> {
             entries += page.pairs.len();
             pages.push(page);
         }
-        self.rows_of(pages, context).await
+        self.rows_of(pages, &requests, context).await
     }
 
-    /// The rows of the entries of each page, which are fetched together.
-    async fn rows_of(&self, pages: Vec<Page>, context: &mut Context<'_>) -> Result<Vec<Partners>> {
+    /// The rows of the entries of the leading pages, as many as a part holds. A page with several entries has its scan in
+    /// `requests`.
+    async fn rows_of(
+        &self,
+        pages: Vec<Page>,
+        requests: &[quorate_txn::Scan],
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Partners>> {
         let (mut pairs, mut ends) = (Vec::new(), Vec::with_capacity(pages.len()));
         for page in pages {
             ends.push((page.pairs.len(), page.resume));
             pairs.extend(page.pairs);
         }
-        context.count_entries(pairs.len());
-        let mut rows = entry_rows(self.scan, self.layout, pairs, context).await?.into_iter();
+        let mut pairs = pairs.into_iter();
+        let mut rows = entry_rows(self.scan, self.layout, &mut pairs, context).await?.into_iter();
+        context.count_entries(rows.len());
         let mut all = Vec::with_capacity(ends.len());
-        for (count, rest) in ends {
+        for (at, (count, rest)) in ends.into_iter().enumerate() {
+            if count > rows.len() {
+                if rows.len() > 0 {
+                    let rest = pairs.next().map(|(key, _)| rest_from(&requests[at], &key));
+                    all.push(Partners { rows: rows.flatten().collect(), rest });
+                }
+                break;
+            }
             all.push(Partners { rows: rows.by_ref().take(count).flatten().collect(), rest });
         }
         Ok(all)
+    }
+}
+
+/// The rest of a scan, beginning with `key`.
+fn rest_from(scan: &quorate_txn::Scan, key: &[u8]) -> Span {
+    match scan.reverse {
+        true => Span::new(scan.span.start.clone(), Span::point(key).end),
+        false => Span::new(key.to_vec(), scan.span.end.clone()),
     }
 }

@@ -17,6 +17,7 @@ use crate::eval::Context;
 use crate::program::{Step, Tree};
 use crate::spill::RowBuffer;
 use quorate_planner::plan::{Expr, JoinKind};
+use quorate_txn::transaction::PART_BYTES;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -169,7 +170,8 @@ impl NestedLoop {
             self.right = Some((rows, marks));
         }
         let mut out = Vec::new();
-        while out.is_empty() || (out.len() < self.size.0 && !self.rows.is_empty()) {
+        let (mut bytes, mut is_full) = (0, false);
+        while out.is_empty() || (out.len() < self.size.0 && !is_full && !self.rows.is_empty()) {
             super::give_way().await;
             if self.left_done {
                 if !self.lonely_rights(&pairing, &mut out).await? {
@@ -180,9 +182,12 @@ impl NestedLoop {
                 self.left_done = batch.is_none();
                 self.rows = batch.unwrap_or_default().into();
             } else if *lateral {
-                self.join_lateral(&pairing, &mut out, context).await?;
+                bytes += self.join_lateral(&pairing, &mut out, context).await?;
+                is_full = bytes >= PART_BYTES;
             } else {
                 self.join_first(&pairing, &mut out, context).await?;
+                // The right rows come in several parts, each perhaps a new copy from the disk.
+                is_full = self.met.0 > 0;
             }
         }
         self.size.take();
@@ -215,20 +220,21 @@ impl NestedLoop {
         Ok(true)
     }
 
-    /// Runs the right side again for each of the next left rows.
+    /// Runs the right side again for each of the next left rows. Returns the bytes of the right rows.
     async fn join_lateral(
         &mut self,
         pairing: &Pairing<'_>,
         out: &mut Vec<Row>,
         context: &mut Context<'_>,
-    ) -> Result<()> {
+    ) -> Result<usize> {
         let outer: Vec<&Row> = self.rows.iter().take(self.lateral.at_once(self.size.0)).collect();
         let results = self.lateral.run(&outer, context).await?;
+        let bytes = results.iter().flatten().flatten().map(Value::heap_size).sum();
         for rights in results {
             let (left, mut matched) = (self.rows.pop_front().unwrap_or_default(), Matched::default());
             pairing.pair_each(&left, &rights, &mut [], &mut matched, out, context).await?;
             pairing.finish(left, &matched, out);
         }
-        Ok(())
+        Ok(bytes)
     }
 }

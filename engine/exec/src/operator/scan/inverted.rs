@@ -3,16 +3,17 @@
 //! The entries of a term are a list of rows in table order. The lists are merged: each reports its first row at or
 //! after a target, and the target advances to where enough of them could agree. A list is read in pages from the
 //! target, so a common term beside a rare one costs one seek per row of the rare one. A prefix or range of terms is
-//! read at once and sorted.
+//! read at once and sorted. If the terms decide the filter and only keys are needed, the rows themselves are not read: a writer
+//! that takes one out of the result deletes an entry that was read.
 //!
 //! Invariant: every stretch of the table that is skipped was read as empty in enough lists, so a row that a concurrent
 //! transaction puts there is a conflict.
 
 use crate::eval::{Context, Env};
-use crate::keys::{group_prefix, key_prefix};
+use crate::keys::{ScanLayout, group_prefix, key_prefix};
 use crate::memory::MemoryCharge;
 use bytes::Bytes;
-use quorate_function::inverted::{Wanted, wanted};
+use quorate_function::inverted::{Wanted, terms_decide, wanted};
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::Scan;
 use quorate_planner::plan::search::Search;
@@ -116,7 +117,11 @@ pub struct Matches {
     primary: Vec<u8>,
     /// All matching rows, once a scan has asked for them backwards.
     all: Option<Vec<Bytes>>,
+    /// The matches for whose rows the last page had no room. The lists have moved past them.
+    unfetched: Vec<Bytes>,
     looks_only: bool,
+    /// Its pages have the keys of rows that pass the filter, and no values.
+    pub reads_no_rows: bool,
     memory: MemoryCharge,
 }
 
@@ -175,13 +180,25 @@ fn of_terms(wanted: Wanted, prefix: &[u8], lists: &mut Vec<List>) -> Condition {
 
 impl Matches {
     /// Begins the search of a scan; `None` if its operands do not narrow it.
-    pub async fn begin(scan: &Scan, looks_only: bool, context: &mut Context<'_>) -> Result<Option<Box<Matches>>> {
+    pub async fn begin(
+        scan: &Scan,
+        layout: &ScanLayout,
+        looks_only: bool,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Box<Matches>>> {
         let (Some(search), mut lists) = (&scan.search, Vec::new()) else { return Ok(None) };
         let condition = of_search(search, &scan.table, context.env, &mut lists)?;
         let Some(condition) = condition.narrowing(&|_| false) else { return Ok(None) };
         let primary = TableKey::prefix(scan.table.id.0, scan.table.primary.id.0);
         let memory = context.reserve("a search of an inverted index");
-        let mut matches = Matches { condition, lists, primary, all: None, looks_only, memory };
+        let mut reads_no_rows = layout.key_only.is_some();
+        for key in search.keys() {
+            reads_no_rows = reads_no_rows
+                && key.group.is_empty()
+                && terms_decide(key.class, key.test, &context.env.eval_all(&key.operands, &[])?)?;
+        }
+        let mut matches =
+            Matches { condition, lists, primary, all: None, unfetched: Vec::new(), looks_only, reads_no_rows, memory };
         matches.begin_ranges(context).await?;
         for place in 0..matches.lists.len() {
             if matches.lists[place].is_range {
@@ -319,19 +336,24 @@ impl Matches {
     ) -> Result<Page> {
         let (span, limit) = (request.span, request.limit.unwrap_or(MAX_PAGE).max(1) as usize);
         let [start, end] = [&span.start, &span.end].map(|key| key.strip_prefix(self.primary.as_slice()));
-        let rows = match request.reverse {
+        let is_resumed = !self.unfetched.is_empty();
+        let mut rows = match request.reverse {
+            _ if is_resumed => std::mem::take(&mut self.unfetched),
             true => self.last_rows(start.unwrap_or_default(), end, limit, context).await?,
             false => self.rows(start.unwrap_or_default().to_vec(), end, limit, context).await?,
         };
-        let keys: Vec<Vec<u8>> = rows.iter().map(|row| [&self.primary[..], &row[..]].concat()).collect();
-        let resume = keys.last().filter(|_| keys.len() == limit).map(|last| match request.reverse {
+        let keys: Vec<Vec<u8>> = rows.iter().take(limit).map(|row| [&self.primary[..], &row[..]].concat()).collect();
+        let values = match request.looks_only {
+            _ if self.reads_no_rows => vec![Some(Bytes::new()); keys.len()],
+            true => context.reader().look_at_part(&keys, used).await?,
+            false => context.get_rows(&keys, request.lock, used).await?,
+        };
+        self.unfetched = rows.split_off(values.len());
+        let may_go_on = is_resumed || rows.len() == limit || !self.unfetched.is_empty();
+        let resume = keys[..values.len()].last().filter(|_| may_go_on).map(|last| match request.reverse {
             true => Span { start: span.start.clone(), end: last.clone() },
             false => Span { start: [&last[..], &[0]].concat(), end: span.end.clone() },
         });
-        let values = match request.looks_only {
-            true => context.reader().look_at_many(&keys, used).await?,
-            false => context.get_rows(&keys, request.lock, used).await?,
-        };
         // The statement itself may have deleted a row since its entry was read.
         let pairs = keys.into_iter().zip(values).filter_map(|(key, value)| Some((key.into(), value?))).collect();
         Ok(Page { pairs, resume })

@@ -2,14 +2,17 @@
 //!
 //! ```text
 //!   point, primary      get                       one request
-//!   points              get_many                  one request per range (points.rs)
+//!   points              get_part                  one request per range (points.rs)
 //!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
 //!   groups              scan, and jump            only the first rows of each (skip.rs)
-//!   secondary           scan, then get_many       unless the entry holds all that is needed
-//!   search              scans, then get_many      the rows that inverted indexes list (inverted.rs)
-//!   nearest             cells, then get_many      the rows that a vector index names (nearest.rs, an operator of its own)
+//!   secondary           scan, then get_part       unless the entry holds all that is needed
+//!   search              scans, then get_part      the rows that inverted indexes list (inverted.rs)
+//!   nearest             cells, then get_part      the rows that a vector index names (nearest.rs, an operator of its own)
 //! ```
+//! A page and a part are bounded in bytes. The rows of one come out before the next is read. Values that the plan hardly
+//! uses are not parsed, or not fetched (uses.rs, sieve.rs).
+//!
 //! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
 //! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
 //! depends on the rows that it locked, not on those that it looked at.
@@ -20,8 +23,10 @@ mod inverted;
 pub(super) mod nearest;
 pub(super) mod points;
 pub(super) mod reduced;
+mod sieve;
 mod skip;
 mod spans;
+pub(super) mod uses;
 
 use super::lock::on_demand;
 use super::{BATCH, some_rows};
@@ -51,8 +56,11 @@ const FIRST_PAGE: u64 = 256;
 const FIRST_FETCHES: u64 = 16;
 /// Entries of later pages at most.
 const MAX_PAGE: u64 = 8_192;
-/// Bytes of later pages, if their entries are as large as those before.
-const MAX_PAGE_BYTES: u64 = 16 << 20;
+
+/// The entries of a page that have yet to become rows.
+pub(super) type Entries = std::vec::IntoIter<(Bytes, Bytes)>;
+/// The keys of rows that have yet to be read.
+type Keys = std::vec::IntoIter<Vec<u8>>;
 
 /// State of a scan.
 pub struct ScanOperator {
@@ -63,10 +71,11 @@ pub struct ScanOperator {
     page: u64,
     /// Spans that are read at a time.
     width: usize,
-    /// Entries of a page that a filter with effects sees one by one.
-    unfiltered: std::vec::IntoIter<(Bytes, Bytes)>,
+    entries: Entries,
+    /// The rest of a list of primary keys.
+    points: Keys,
     /// Keys of rows that passed the filter and are to be locked.
-    found: std::vec::IntoIter<Vec<u8>>,
+    found: Keys,
     /// It locks for a caller that may stop after any row.
     is_on_demand: bool,
     returned: u64,
@@ -91,8 +100,9 @@ impl ScanOperator {
             left: None,
             page: FIRST_PAGE,
             width: BATCH,
-            unfiltered: Default::default(),
-            found: Vec::new().into_iter(),
+            entries: Entries::default(),
+            points: Keys::default(),
+            found: Keys::default(),
             is_on_demand: false,
             returned: 0,
             evaluation: Evaluation::Gateway(0),
@@ -111,7 +121,7 @@ impl ScanOperator {
     pub fn is_exhausted(&self) -> bool {
         self.started
             && self.spans.is_empty()
-            && self.found.len() + self.unfiltered.len() == 0
+            && self.found.len() + self.entries.len() + self.points.len() == 0
             && matches!(self.evaluation, Evaluation::Gateway(0))
     }
 
@@ -138,13 +148,16 @@ impl ScanOperator {
             super::give_way().await;
             let mut rows = if self.found.len() > 0 {
                 let most = self.at_once().map_or(usize::MAX, |most| most as usize);
-                let keys: Vec<_> = self.found.by_ref().take(most).collect();
-                lock_rows(scan, layout, &keys, context).await?
-            } else if let Some(pair) = self.unfiltered.next() {
-                boxed(|| self.rows_of(scan, layout, vec![pair], context)).await?
+                lock_rows(scan, layout, &mut self.found, most, context).await?
+            } else if self.entries.len() > 0 {
+                boxed(|| self.take_entries(scan, layout, context)).await?
+            } else if self.points.len() > 0 {
+                self.take_points(scan, layout, context).await?
             } else if let (Some(skip), None) = (&scan.skip, &self.matches) {
                 let Some(span) = self.spans.pop_front() else { return Ok(None) };
-                boxed(|| self.skipping.read((scan, layout, skip), span, &mut self.spans, context)).await?
+                self.entries =
+                    boxed(|| self.skipping.read((scan, layout, skip), span, &mut self.spans, context)).await?;
+                continue;
             } else if self.matches.is_none()
                 && self.evaluation.is_due(scan, grouping.is_some(), context)
                 && let Some(batch) =
@@ -201,48 +214,28 @@ impl ScanOperator {
         let spans = elementwise(called.as_ref().unwrap_or(&scan.spans), context.env)?;
         let locks_first = scan.lock.is_some() && self.at_once().is_some() && !scan.is_point;
         if full && layout.is_primary && !locks_first && (scan.is_point || !filters_row_by_row(scan, context)) {
-            return self.get_points(scan, layout, &spans, context).await.map(Some);
+            if let [span] = &spans[..] {
+                return get_point(scan, layout, span, context).await.map(Some);
+            }
+            self.points = point_keys(scan, layout, &spans, context)?;
+            return Ok(None);
         }
         self.spans = scan_spans(&layout.index, &spans, scan.reverse, context.env)?.into();
         context.env.facts.state.activity.scanned(scan, self.spans.len(), 0);
         if scan.search.is_some() {
-            self.matches = boxed(|| Matches::begin(scan, scan.skips_locked(), context)).await?;
+            self.matches = boxed(|| Matches::begin(scan, layout, scan.skips_locked(), context)).await?;
             self.page = self.left.map_or(self.page, |left| left.clamp(FIRST_FETCHES, FIRST_PAGE));
         }
         Ok(None)
     }
 
-    async fn get_points(
-        &mut self,
-        scan: &Scan,
-        layout: &ScanLayout,
-        spans: &[IndexSpan],
-        context: &mut Context<'_>,
-    ) -> Result<Vec<Row>> {
-        if let [span] = spans {
-            let Some(key) = point_key(&layout.index, span, context.env)? else { return Ok(Vec::new()) };
-            if !points::is_plain(scan, context) {
-                return boxed(|| points::read_one(scan, layout, key, context)).await;
-            }
-            let value = context.get_row(&key, lock_request(scan.lock), &layout.used).await?;
-            context.count_entries(usize::from(value.is_some()));
-            context.env.facts.state.activity.scanned(scan, 1, usize::from(value.is_some()));
-            let Some(value) = value else { return Ok(Vec::new()) };
-            return Ok(take_row(scan, layout, (&key, &value), context).await?.into_iter().collect());
-        }
-        let mut keys = Vec::with_capacity(spans.len());
-        for span in spans {
-            keys.extend(point_key(&layout.index, span, context.env)?);
-        }
-        keys.sort_unstable();
-        keys.dedup();
-        if scan.reverse {
-            keys.reverse();
-        }
-        let mut rows = Vec::with_capacity(keys.len());
-        let found = points::read_many(scan, layout, &keys, &mut |_, row| rows.push(row), context).await?;
-        context.env.facts.state.activity.scanned(scan, keys.len(), found);
-        rows.truncate(self.left.map_or(usize::MAX, |left| left as usize));
+    /// The rows of the next part of `points`.
+    async fn take_points(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Row>> {
+        let mut rows = Vec::with_capacity(self.points.len());
+        let part =
+            points::read_part(scan, layout, self.points.as_slice(), &mut |_, row| rows.push(row), context).await?;
+        self.points.by_ref().take(part.keys).for_each(drop);
+        context.env.facts.state.activity.scanned(scan, part.keys, part.stored);
         Ok(rows)
     }
 
@@ -266,9 +259,17 @@ impl ScanOperator {
         let used = if layout.is_primary { &layout.used } else { &None };
         // A scan that locks only its first rows must not look ahead.
         let locks_few = scan.lock.is_some() && (self.at_once().is_some() || scan.skips_locked());
+        let is_single = self.spans.is_empty() || locks_few;
+        let mut dropped = 0;
         let page = if let Some(matches) = &mut self.matches {
             boxed(|| matches.page(request, used, context)).await?
-        } else if self.spans.is_empty() || locks_few {
+        } else if is_single && layout.is_primary && sieve::applies(scan, context) {
+            let mut page = context.reader().loading_nothing().scan_columns(request, used).await?;
+            if page.pairs.iter().any(|(_, row)| sieve::needs_values(layout, row)) {
+                dropped = boxed(|| sieve::load_page(scan, layout, &mut page, context)).await?;
+            }
+            page
+        } else if is_single {
             context.scan_page(request, used).await?
         } else {
             let is_limited = self.left.is_some() || self.page < FIRST_PAGE;
@@ -277,43 +278,70 @@ impl ScanOperator {
                 (quorate_txn::Scan { limit: Some(entries), ..request }, (&mut self.width, entries as usize));
             boxed(|| read_spans(request, &mut self.spans, size, used, context)).await?
         };
-        context.count_entries(page.pairs.len());
-        let bytes: usize = page.pairs.iter().map(|(_, value)| value.len()).sum();
-        let fitting = (MAX_PAGE_BYTES * page.pairs.len() as u64).checked_div(bytes as u64).unwrap_or(MAX_PAGE);
-        self.page = (self.page * if self.page < FIRST_PAGE { 4 } else { 2 }).min(fitting).clamp(1, MAX_PAGE);
-        context.env.facts.job.read(page.pairs.len());
-        context.env.facts.state.activity.scanned(scan, 0, page.pairs.len());
-        self.evaluation.count(page.pairs.len(), page.resume.is_some());
+        let count = page.pairs.len() + dropped;
+        context.count_entries(count);
+        self.page = (self.page * if self.page < FIRST_PAGE { 4 } else { 2 }).min(MAX_PAGE);
+        context.env.facts.job.read(count);
+        context.env.facts.state.activity.scanned(scan, 0, count);
+        self.evaluation.count(count, page.resume.is_some());
         if let Some(resume) = page.resume {
             self.spans.push_front(resume);
         }
-        if filters_row_by_row(scan, context) {
-            self.unfiltered = page.pairs.into_iter();
-            return Ok(Vec::new());
+        if let Some(parts) = &layout.key_only
+            && self.matches.as_ref().is_some_and(|matches| matches.reads_no_rows)
+        {
+            return page.pairs.iter().map(|(key, _)| layout.decode_entry(parts, key, &[])).collect();
         }
-        // The filter may call the routine that this scan is in, while the page is held both raw and decoded.
-        let _page = if context.env.may_recurse() { Some(Budget::of(2 * bytes)?) } else { None };
-        if !locks || scan.filter.is_none() {
-            return read_entries(scan, layout, page.pairs, context).await;
-        }
-        self.rows_of(scan, layout, page.pairs, context).await
+        self.entries = page.pairs.into_iter();
+        self.take_entries(scan, layout, context).await
     }
 
-    /// The rows of entries that pass the filter. Those that must be locked first go to `found` instead.
-    async fn rows_of(
-        &mut self,
-        scan: &Scan,
-        layout: &ScanLayout,
-        pairs: Vec<(Bytes, Bytes)>,
-        context: &mut Context<'_>,
-    ) -> Result<Vec<Row>> {
-        if !locks_rows(scan, context) {
-            return read_entries(scan, layout, pairs, context).await;
+    /// The rows of the next part of `entries` that pass the filter. Those that must be locked first go to `found` instead.
+    async fn take_entries(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Row>> {
+        let mut single;
+        let entries = if filters_row_by_row(scan, context) {
+            single = Vec::from_iter(self.entries.next()).into_iter();
+            &mut single
+        } else {
+            &mut self.entries
+        };
+        // The filter may call the routine that this scan is in, while the page is held both raw and decoded.
+        let bytes = || entries.as_slice().iter().map(|(_, value)| value.len()).sum::<usize>();
+        let _page = if context.env.may_recurse() { Some(Budget::of(2 * bytes())?) } else { None };
+        if !locks_rows(scan, context) || scan.filter.is_none() {
+            return Ok(entry_rows(scan, layout, entries, context).await?.into_iter().flatten().collect());
         }
-        let rows = stored_pairs(scan, layout, pairs, false, context).await?.into_iter().flatten().collect();
+        let rows = stored_pairs(scan, layout, entries, false, context).await?.into_iter().flatten().collect();
         self.found = passing_keys(scan, layout, rows, context).await?.into_iter();
         Ok(Vec::new())
     }
+}
+
+/// The row with one primary key.
+async fn get_point(scan: &Scan, layout: &ScanLayout, span: &IndexSpan, context: &mut Context<'_>) -> Result<Vec<Row>> {
+    let Some(key) = point_key(&layout.index, span, context.env)? else { return Ok(Vec::new()) };
+    if !points::is_plain(scan, context) {
+        return boxed(|| points::read_one(scan, layout, key, context)).await;
+    }
+    let value = context.get_row(&key, lock_request(scan.lock), &layout.used).await?;
+    context.count_entries(usize::from(value.is_some()));
+    context.env.facts.state.activity.scanned(scan, 1, usize::from(value.is_some()));
+    let Some(value) = value else { return Ok(Vec::new()) };
+    Ok(take_row(scan, layout, (&key, &value), context).await?.into_iter().collect())
+}
+
+/// The distinct primary keys of `spans`, in the order of the scan.
+fn point_keys(scan: &Scan, layout: &ScanLayout, spans: &[IndexSpan], context: &Context<'_>) -> Result<Keys> {
+    let mut keys = Vec::with_capacity(spans.len());
+    for span in spans {
+        keys.extend(point_key(&layout.index, span, context.env)?);
+    }
+    keys.sort_unstable();
+    keys.dedup();
+    if scan.reverse {
+        keys.reverse();
+    }
+    Ok(keys.into_iter())
 }
 
 /// Whether the filter must see what the statement has done with the rows before.
@@ -335,11 +363,11 @@ async fn take_row(
     (key, value): (&[u8], &[u8]),
     context: &mut Context<'_>,
 ) -> Result<Option<Row>> {
-    let row = layout.decode_row(value)?;
+    let row = layout.decode_lazily(value)?;
     if !passes(scan, &row, context).await? {
         return Ok(None);
     }
-    Ok(hold(scan, key, context)?.then_some(row))
+    if hold(scan, key, context)? { Ok(Some(layout.complete(row)?)) } else { Ok(None) }
 }
 
 /// Like [`take_row`], of a row that passed the filter before it was locked. A volatile filter is not asked twice about
@@ -387,21 +415,11 @@ pub(super) fn has_moved(context: &mut Context<'_>) -> bool {
     context.env.snapshot.map(|it| context.txn.resolved(it).read_id()) != Some(context.reader().read_id())
 }
 
-/// Rows of index entries: decoded or fetched, filtered, locked.
-pub async fn read_entries(
-    scan: &Scan,
-    layout: &ScanLayout,
-    pairs: Vec<(Bytes, Bytes)>,
-    context: &mut Context<'_>,
-) -> Result<Vec<Row>> {
-    Ok(entry_rows(scan, layout, pairs, context).await?.into_iter().flatten().collect())
-}
-
-/// Like [`read_entries`], but returns one slot for each entry.
+/// Takes the next part of `pairs`, and returns the row of each entry in it: decoded or fetched, filtered, locked.
 pub(super) async fn entry_rows(
     scan: &Scan,
     layout: &ScanLayout,
-    pairs: Vec<(Bytes, Bytes)>,
+    pairs: &mut Entries,
     context: &mut Context<'_>,
 ) -> Result<Vec<Option<Row>>> {
     let mut rows = Vec::with_capacity(pairs.len());
@@ -419,7 +437,7 @@ pub(super) async fn entry_rows(
         let (mut places, mut keys) = (Vec::new(), Vec::new());
         for (place, pair) in stored.iter_mut().enumerate() {
             if let Some((key, value)) = pair.take()
-                && passes(scan, &layout.decode_row(&value)?, context).await?
+                && passes(scan, &layout.decode_lazily(&value)?, context).await?
             {
                 places.push(place);
                 keys.push(key.to_vec());
@@ -441,25 +459,32 @@ pub(super) async fn entry_rows(
 }
 
 /// The keys and values of the rows that index entries belong to; locked, if they are not in the entries and `locks` says so.
-/// Returns one slot for each entry, with `None` for a skipped row.
+/// Takes the next part of the entries, and returns one slot for each, with `None` for a skipped or dropped row.
 async fn stored_pairs(
     scan: &Scan,
     layout: &ScanLayout,
-    pairs: Vec<(Bytes, Bytes)>,
+    pairs: &mut Entries,
     locks: bool,
     context: &mut Context<'_>,
 ) -> Result<Vec<Option<(Bytes, Bytes)>>> {
-    if layout.is_primary || pairs.is_empty() {
-        return Ok(pairs.into_iter().map(Some).collect());
+    if layout.is_primary || pairs.len() == 0 {
+        return Ok(std::mem::take(pairs).map(Some).collect());
     }
-    let keys = pairs.iter().map(|(_, entry)| layout.row_key(entry)).collect::<Result<Vec<_>>>()?;
-    let values = match locks {
+    let keys = pairs.as_slice().iter().map(|(_, entry)| layout.row_key(entry)).collect::<Result<Vec<_>>>()?;
+    let is_sifted = !locks && sieve::applies(scan, context);
+    let mut values = match locks {
         true => context.get_rows(&keys, lock_request(scan.lock), &layout.used).await?,
-        false => points::read_unlocked(scan, &keys, &layout.used, context).await?,
+        false if !is_sifted => points::read_unlocked(scan, &keys, &layout.used, context).await?,
+        false if scan.skips_locked() => context.reader().loading_nothing().look_at_part(&keys, &layout.used).await?,
+        false => context.reader().loading_nothing().get_part(&keys, None, &layout.used).await?,
     };
     if values.contains(&None) && !scan.skips_locked() {
         return Err(Error::new(SqlState::DATA_CORRUPTED, "an index entry has no row"));
     }
+    if is_sifted && values.iter().flatten().any(|row| sieve::needs_values(layout, row)) {
+        boxed(|| sieve::load_part(scan, layout, &keys, &mut values, context)).await?;
+    }
+    pairs.take(values.len()).for_each(drop);
     Ok(keys.into_iter().zip(values).map(|(key, value)| value.map(|value| (Bytes::from(key), value))).collect())
 }
 
@@ -472,25 +497,27 @@ async fn passing_keys(
 ) -> Result<Vec<Vec<u8>>> {
     let mut keys = Vec::new();
     for (key, value) in pairs {
-        if passes(scan, &layout.decode_row(&value)?, context).await? {
+        if passes(scan, &layout.decode_lazily(&value)?, context).await? {
             keys.push(key.to_vec());
         }
     }
     Ok(keys)
 }
 
-/// Locks rows; returns those that still pass the filter.
-pub(super) async fn lock_rows(
+/// Locks the rows of the next part of `keys`, and no more than `most`; returns those that still pass the filter.
+async fn lock_rows(
     scan: &Scan,
     layout: &ScanLayout,
-    keys: &[Vec<u8>],
+    keys: &mut Keys,
+    most: usize,
     context: &mut Context<'_>,
 ) -> Result<Vec<Row>> {
-    let values = context.reader().get_many_columns(keys, lock_request(scan.lock), &layout.used).await?;
-    let mut rows = Vec::with_capacity(keys.len());
-    for (key, value) in keys.iter().zip(values) {
+    let next = &keys.as_slice()[..most.min(keys.len())];
+    let values = context.reader().get_part(next, lock_request(scan.lock), &layout.used).await?;
+    let mut rows = Vec::with_capacity(values.len());
+    for (key, value) in keys.take(values.len()).zip(values) {
         let Some(value) = value else { continue };
-        rows.extend(retake_row(scan, layout, (key, &value), context).await?);
+        rows.extend(retake_row(scan, layout, (&key, &value), context).await?);
     }
     Ok(rows)
 }

@@ -292,12 +292,18 @@ impl Search {
                 let last = self.found.get(wanted - 1).map(|found| found.distance);
                 let keys = self.walk.take(last.unwrap_or(f64::INFINITY), self.batch(wanted, share));
                 if !keys.is_empty() {
-                    if self.read > allowance || self.row_memory.must_spill() {
+                    if self.read > allowance {
                         return Ok(None);
                     }
                     let keys =
                         Vec::from_iter(keys.iter().map(|key| [&reading.1.primary_prefix[..], &key[..]].concat()));
-                    self.read_rows(&keys, reading, context).await?;
+                    let mut done = 0;
+                    while done < keys.len() {
+                        if self.row_memory.must_spill() {
+                            return Ok(None);
+                        }
+                        done += self.read_rows(&keys[done..], reading, context).await?;
+                    }
                     continue;
                 }
                 // Each round may bring as many copies of one vector as the one before, and none of them is any nearer.
@@ -352,11 +358,12 @@ impl Search {
         rows.clamp(LEAST_READ, BATCH)
     }
 
-    async fn read_rows(&mut self, keys: &[Vec<u8>], reading: Reading<'_>, context: &mut Context<'_>) -> Result<()> {
+    /// Reads the first of `keys`, as many as a part holds, and returns their number.
+    async fn read_rows(&mut self, keys: &[Vec<u8>], reading: Reading<'_>, context: &mut Context<'_>) -> Result<usize> {
         let (scan, layout, measure) = reading;
-        let values = context.reader().get_many_columns(keys, None, &layout.used).await?;
-        context.env.facts.state.activity.scanned(scan, 0, keys.len());
-        self.read += keys.len();
+        let values = context.reader().get_part(keys, None, &layout.used).await?;
+        context.env.facts.state.activity.scanned(scan, 0, values.len());
+        self.read += values.len();
         let mut row = Row::new();
         // An entry stays in its cell for a while after its row is gone.
         for value in values.iter().flatten() {
@@ -376,7 +383,8 @@ impl Search {
         }
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.found.sort_by(|one, other| one.distance.total_cmp(&other.distance));
-        interrupt::turn(self.found.len()).await
+        interrupt::turn(self.found.len()).await?;
+        Ok(values.len())
     }
 
     /// The figures for EXPLAIN ANALYZE.

@@ -29,7 +29,7 @@ pub fn is_plain(scan: &Scan, context: &Context<'_>) -> bool {
     }
 }
 
-/// The values of `keys`, without the scan's lock.
+/// The values of the first of `keys`, as many as a part holds, without the scan's lock.
 pub async fn read_unlocked(
     scan: &Scan,
     keys: &[Vec<u8>],
@@ -37,7 +37,7 @@ pub async fn read_unlocked(
     context: &mut Context<'_>,
 ) -> Result<Vec<Option<Bytes>>> {
     match scan.skips_locked() {
-        true => Ok(context.reader().look_at_many(keys, columns).await?),
+        true => Ok(context.reader().look_at_part(keys, columns).await?),
         false => context.get_rows(keys, None, columns).await,
     }
 }
@@ -47,7 +47,7 @@ pub async fn read_one(scan: &Scan, layout: &ScanLayout, key: Vec<u8>, context: &
     let mut rows = Vec::new();
     let found = match lock_first(scan, layout, &key, &mut rows, context).await? {
         Some(found) => found,
-        None => Box::pin(read_many(scan, layout, &[key], &mut |_, row| rows.push(row), context)).await?,
+        None => Box::pin(read_part(scan, layout, &[key], &mut |_, row| rows.push(row), context)).await?.stored,
     };
     context.env.facts.state.activity.scanned(scan, 1, found);
     Ok(rows)
@@ -97,23 +97,31 @@ fn is_last_read(context: &Context<'_>) -> bool {
     is_one_scan && env.is_alone && env.nesting.depth == 0 && env.nesting.calls == Calls::None
 }
 
-/// Gives the rows of `keys` that pass the filter to `sink`, in order. Returns the number of stored rows.
-pub async fn read_many(
+/// The extent of a part that was read.
+pub struct Part {
+    pub keys: usize,
+    /// The number of those keys that have a row.
+    pub stored: usize,
+}
+
+/// Reads the first of `keys`, as many as a part holds, and gives the rows that pass the filter to `sink`, in order.
+pub async fn read_part(
     scan: &Scan,
     layout: &ScanLayout,
     keys: &[Vec<u8>],
     sink: Sink<'_>,
     context: &mut Context<'_>,
-) -> Result<usize> {
+) -> Result<Part> {
     let is_plain = is_plain(scan, context);
     let values = match is_plain {
         true => context.get_rows(keys, lock_request(scan.lock), &layout.used).await?,
-        false => context.reader().look_at_many(keys, &layout.used).await?,
+        false => context.reader().look_at_part(keys, &layout.used).await?,
     };
-    let found = values.iter().flatten().count();
-    context.count_entries(found);
+    let keys = &keys[..values.len()];
+    let part = Part { keys: keys.len(), stored: values.iter().flatten().count() };
+    context.count_entries(part.stored);
     if !is_plain && scan.lock.is_some() {
-        return boxed(|| lock_passing(scan, layout, (keys, values), sink, context)).await.map(|()| found);
+        return boxed(|| lock_passing(scan, layout, (keys, values), sink, context)).await.map(|()| part);
     }
     for (at, value) in values.into_iter().enumerate() {
         if let Some(value) = value
@@ -122,7 +130,7 @@ pub async fn read_many(
             sink(at, row);
         }
     }
-    Ok(found)
+    Ok(part)
 }
 
 /// Locks those of the rows that were looked at which pass the filter, and gives `sink` the ones that still do.
@@ -136,7 +144,7 @@ async fn lock_passing(
     let is_validated = !scan.skips_locked() && context.txn.isolation() != Isolation::ReadCommitted;
     if is_validated && scan.filter.as_ref().is_some_and(|filter| filter.is_volatile()) {
         // The filter may move S, which must not pass a change of the rows that it drops.
-        context.get_rows(keys, None, &layout.used).await?;
+        context.reader().get_presence(keys, None, &layout.used).await?;
     }
     let (mut places, mut passing, mut dropped) = (Vec::new(), Vec::new(), Vec::new());
     for (at, value) in seen.iter().enumerate() {
@@ -150,8 +158,8 @@ async fn lock_passing(
         }
     }
     // Only the dropped rows enter the read set before the wait, so S may move past the holders of the others.
-    context.get_rows(&dropped, None, &layout.used).await?;
-    let locked = context.get_rows(&passing, lock_request(scan.lock), &layout.used).await?;
+    context.reader().get_presence(&dropped, None, &layout.used).await?;
+    let locked = context.reader().get_many_columns(&passing, lock_request(scan.lock), &layout.used).await?;
     for (at, value) in places.into_iter().zip(locked) {
         let Some(stored) = &value else { continue };
         let row = layout.decode_row(stored)?;

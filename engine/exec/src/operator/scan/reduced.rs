@@ -153,12 +153,16 @@ async fn passed_rows(scan: &Scan, layout: &ScanLayout, output: &[u8], context: &
     let pairs = pushdown::pairs(output)?;
     if locks_rows(scan, context) {
         let keys: Vec<_> = pairs.iter().map(|(key, _)| key.to_vec()).collect();
-        return lock_rows(scan, layout, &keys, context).await;
+        let (mut keys, mut rows) = (keys.into_iter(), Vec::new());
+        while keys.len() > 0 {
+            rows.extend(lock_rows(scan, layout, &mut keys, usize::MAX, context).await?);
+        }
+        return Ok(rows);
     }
     interrupt::turn(pairs.len()).await?;
     let decode = |(key, value)| match &layout.covering {
         Some(parts) => layout.decode_entry(parts, key, value),
-        None => layout.decode_row(value),
+        None => layout.complete(layout.decode_lazily(value)?),
     };
     pairs.into_iter().map(decode).collect()
 }

@@ -3,8 +3,7 @@
 //! If a page ends inside a group that has returned enough rows, the next page starts after that group. Pages grow while
 //! groups are short, so a scan of many small groups costs about as much as a plain one.
 
-use super::read_entries;
-use crate::Row;
+use super::Entries;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
 use quorate_planner::plan::Scan;
@@ -29,14 +28,14 @@ pub struct Skipping {
 }
 
 impl Skipping {
-    /// The rows of the next page of `span`. The rest of it goes to the front of `spans`.
+    /// The wanted entries of the next page of `span`. The rest of it goes to the front of `spans`.
     pub async fn read(
         &mut self,
         (scan, layout, skip): (&Scan, &ScanLayout, &Skip),
         span: Span,
         spans: &mut VecDeque<Span>,
         context: &mut Context<'_>,
-    ) -> Result<Vec<Row>> {
+    ) -> Result<Entries> {
         let wanted = context.env.look(&skip.rows, &[])?.as_i64().map_or(u64::MAX, |rows| rows.max(0) as u64);
         let limit = self.page.max(wanted.saturating_add(SPARE)).min(MAX_PAGE);
         let request = quorate_txn::Scan { limit: Some(limit), reverse: scan.reverse, ..quorate_txn::Scan::all(span) };
@@ -67,7 +66,7 @@ impl Skipping {
                 spans.push_front(rest);
             }
         }
-        read_entries(scan, layout, kept, context).await
+        Ok(kept.into_iter())
     }
 }
 
