@@ -14,7 +14,7 @@
 //!   Hstore      its keys, and a hash of each pair
 //! ```
 //! Invariant: a value that passes a test has the terms that [`wanted`] asks for. Others may have them too, so the test is
-//! made again on the rows that an index finds.
+//! made again on the rows that an index finds, unless [`terms_decide`].
 
 pub mod intervals;
 
@@ -285,6 +285,23 @@ pub fn wanted(class: Class, test: Test, operands: &[Value]) -> Result<Wanted> {
             let needed = (all.len() as f64 * operands.get(1).map_or(0.0, trigram::threshold) * 0.9999).ceil() as usize;
             if needed == 0 { Wanted::Anything } else { Wanted::AtLeast(needed, all) }
         }
+    })
+}
+
+/// Whether every value with the [`wanted`] terms passes the test, so that its row need not be read.
+pub fn terms_decide(class: Class, test: Test, operands: &[Value]) -> Result<bool> {
+    let [operand] = operands else { return Ok(false) };
+    let all = crate::value::as_array(operand).map_or(operands, |array| array.values());
+    let is_whole_term = |value: &Value| match value {
+        Value::Text(text) => text.len() <= MAX_TERM - 4,
+        other => matches!(other, Value::Int2(_) | Value::Int4(_) | Value::Int8(_) | Value::Uuid(_)),
+    };
+    Ok(match (class, test) {
+        (Class::Vector, Test::Matches) => !operand.is_null() && is_exact(&Query::of(operand)?),
+        (Class::Array, Test::Contains | Test::Overlaps) | (Class::Jsonb, Test::HasAnyKey | Test::HasAllKeys) => {
+            !all.is_empty() && all.iter().all(is_whole_term)
+        }
+        _ => false,
     })
 }
 

@@ -2,14 +2,14 @@
 //!
 //! `json` is text: an extracted part is a slice of that text, with its blanks, its order and its duplicate keys.
 //! `jsonb` is a tree. Writing values as JSON is in `json_write`, changing jsonb in `json_edit`, paths in `json_path`,
-//! rows in `json_rows`.
+//! rows in `json_rows`, and the operators on a jsonb that is not parsed yet in `jsonb_text`.
 
 use crate::Volatility::Immutable;
 use crate::json_edit::{self, Edit};
 use crate::json_write::{self, document};
 use crate::value::as_array;
 use crate::{Builtin, builtin};
-use crate::{Call, text_value};
+use crate::{Call, jsonb_text, text_value};
 use quorate_types::budget::{Budget, TextBuilder, json_weight};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::json_text::{self, Parts, parts, shown};
@@ -28,16 +28,14 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         array_length(c.arg(0))
     }),
     builtin("json_strip_nulls(json) -> json; jsonb_strip_nulls(jsonb) -> jsonb", Immutable, |c| strip_nulls(c.arg(0))),
-    builtin(
-        "json_extract_path(json, text?...) -> json; jsonb_extract_path(jsonb, text?...) -> jsonb",
-        Immutable,
-        |c| get(c.arg(0), &c.args[1..], false),
-    ),
-    builtin(
-        "json_extract_path_text(json, text?...) -> text; jsonb_extract_path_text(jsonb, text?...) -> text",
-        Immutable,
-        |c| get(c.arg(0), &c.args[1..], true),
-    ),
+    builtin("json_extract_path(json, text?...) -> json", Immutable, |c| get(c.arg(0), &c.args[1..], false)),
+    builtin("jsonb_extract_path(jsonb, text?...) -> jsonb", Immutable, |c| {
+        jsonb_text::get(c.arg(0), &c.args[1..], false)
+    }),
+    builtin("json_extract_path_text(json, text?...) -> text", Immutable, |c| get(c.arg(0), &c.args[1..], true)),
+    builtin("jsonb_extract_path_text(jsonb, text?...) -> text", Immutable, |c| {
+        jsonb_text::get(c.arg(0), &c.args[1..], true)
+    }),
     builtin("jsonb_pretty(jsonb) -> text", Immutable, |c| {
         let mut out = TextBuilder::default();
         json_edit::write_pretty(&*tree(c.arg(0))?, 0, &mut out)?;
@@ -225,11 +223,15 @@ pub fn get_each(root: &Json, steps: &[Value], as_text: bool) -> Result<Value> {
 
 /// A step into an object takes text, one into an array a number; each may be written as the other only in a path.
 fn place_in(step: &Value, length: usize) -> Option<usize> {
-    let place = match step {
-        Value::Text(text) => text.trim().parse().ok()?,
-        step => step.as_i64()?,
-    };
+    let place = index_of(step)?;
     usize::try_from(if place < 0 { place + length as i64 } else { place }).ok()
+}
+
+pub(crate) fn index_of(step: &Value) -> Option<i64> {
+    match step {
+        Value::Text(text) => text.trim().parse().ok(),
+        step => step.as_i64(),
+    }
 }
 
 fn get_text(text: &str, path: &[Value], as_text: bool) -> Result<Value> {
@@ -281,7 +283,13 @@ pub(crate) fn text_of(json: &Json) -> Result<Value> {
 
 /// `?`
 pub fn exists(value: &Value, key: &Value) -> Result<Value> {
-    Ok(Value::Bool(has_key(tree(value)?.as_ref(), key.as_str().unwrap_or_default())))
+    let key = key.as_str().unwrap_or_default();
+    if let Value::Json(text) = value {
+        return jsonb_text::has_key(text, key).map(Value::Bool);
+    }
+    let json = tree(value)?;
+    interrupt::spend(if let Json::Array(elements) = &*json { elements.len() } else { 1 })?;
+    Ok(Value::Bool(has_key(&json, key)))
 }
 
 fn has_key(json: &Json, key: &str) -> bool {
@@ -296,12 +304,10 @@ fn has_key(json: &Json, key: &str) -> bool {
 
 /// `?|` and `?&`
 fn exists_all(call: &Call<'_>, all: bool) -> Result<Value> {
-    let json = tree(&call.args[0])?;
     let keys = call.given(1).and_then(as_array).map_or(&[][..], |keys| keys.values());
-    let cost = if let Json::Array(elements) = &*json { elements.len() } else { 1 };
-    for key in keys.iter().filter_map(Value::as_str) {
-        interrupt::spend(cost)?;
-        if has_key(&json, key) != all {
+    let document = jsonb_text::for_searches(call.arg(0), keys.len())?;
+    for key in keys.iter().filter(|key| !key.is_null()) {
+        if exists(&document, key)?.is_true() != all {
             return Ok(Value::Bool(!all));
         }
     }
@@ -316,7 +322,7 @@ pub fn contains(whole: &Json, part: &Json) -> Result<bool> {
     }
 }
 
-fn is_scalar(json: &Json) -> bool {
+pub(crate) fn is_scalar(json: &Json) -> bool {
     !matches!(json, Json::Array(_) | Json::Object(_))
 }
 

@@ -34,6 +34,7 @@ mod json_edit;
 mod json_path;
 mod json_rows;
 pub mod json_write;
+pub mod jsonb_text;
 pub mod math;
 pub mod partition;
 mod postgres;

@@ -110,8 +110,9 @@ pub static ARRAY_ASSIGN_SLICE: Builtin =
     builtin("array_assign_slice(array, array, int4...) -> array", Immutable, array_parts::assign_slice).takes_nulls();
 
 /// `j['a'][0]`
-pub static JSONB_SUBSCRIPT: Builtin =
-    builtin("jsonb_subscript(jsonb, text...) -> jsonb", Immutable, |c| json::get(c.arg(0), &c.args[1..], false));
+pub static JSONB_SUBSCRIPT: Builtin = builtin("jsonb_subscript(jsonb, text...) -> jsonb", Immutable, |c| {
+    crate::jsonb_text::get(c.arg(0), &c.args[1..], false)
+});
 
 /// The jsonb after `SET j['a'] = value`.
 pub static JSONB_ASSIGN: Builtin =

@@ -8,6 +8,8 @@ use super::{Numeric, Text};
 use crate::budget::{self, Budget};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
+use crate::json_text::first_value;
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::fmt::{self, Write};
 use std::hash::{Hash, Hasher};
@@ -31,19 +33,38 @@ pub enum Json {
     Object(Vec<(Text, Json)>),
 }
 
+/// The treatment of a member in [`Json::parse_selected`].
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Selection {
+    Omit,
+    /// The members inside it are selected in turn.
+    Enter,
+    Whole,
+}
+
 impl Json {
     /// Reads JSON text; SQLSTATE 22P02 otherwise.
     pub fn parse(text: &str) -> Result<Json> {
-        Parser { text, at: 0, check_only: false, budget: Budget::default() }.document()
+        Parser { text, at: 0, check_only: false, select: None, budget: Budget::default() }.document()
+    }
+
+    /// Reads text that is known to be valid, with only those members of its objects that are selected by their keys.
+    #[doc(hidden)]
+    pub fn parse_selected(text: &str, select: &dyn Fn(&str) -> Selection) -> Result<Json> {
+        Parser { text, at: 0, check_only: false, select: Some(select), budget: Budget::default() }.document()
     }
 
     /// Checks JSON text by the looser rules of type json: escapes need not stand for characters that exist.
     pub fn check(text: &str) -> Result<()> {
-        Parser { text, at: 0, check_only: true, budget: Budget::default() }.document().map(|_| ())
+        Parser { text, at: 0, check_only: true, select: None, budget: Budget::default() }.document().map(|_| ())
     }
 
     /// An object of pairs in any order; of equal keys the last stays.
     pub fn object(mut pairs: Vec<(Text, Json)>) -> Json {
+        if pairs.is_sorted_by(|(a, _), (b, _)| key_order(a, b).is_lt()) {
+            return Json::Object(pairs);
+        }
         pairs.reverse();
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         pairs.sort_by(|(a, _), (b, _)| key_order(a, b));
@@ -262,6 +283,7 @@ struct Parser<'a> {
     at: usize,
     /// The tree is not wanted: numbers are not converted, escapes not looked up.
     check_only: bool,
+    select: Option<&'a dyn Fn(&str) -> Selection>,
     budget: Budget,
 }
 
@@ -309,7 +331,7 @@ impl<'a> Parser<'a> {
         match self.peek() {
             Some(b'{') => self.object(depth),
             Some(b'[') => self.array(depth),
-            Some(b'"') => Ok(Json::String(self.string()?)),
+            Some(b'"') => Ok(Json::String(Text::new(&self.string()?))),
             Some(b'-' | b'0'..=b'9') => self.number(),
             Some(b't') => self.word("true", Json::Bool(true)),
             Some(b'f') => self.word("false", Json::Bool(false)),
@@ -381,9 +403,10 @@ impl<'a> Parser<'a> {
                 return Err(self.expected("\":\""));
             }
             self.at += 1;
-            let value = self.value(depth + 1)?;
-            if self.keeps(size_of::<Text>() + key.len(), &value)? || pairs.is_empty() {
-                pairs.push((key, value));
+            if let Some(value) = self.member(&key, depth + 1)?
+                && (self.keeps(size_of::<Text>() + key.len(), &value)? || pairs.is_empty())
+            {
+                pairs.push((Text::new(&key), value));
             }
             self.blanks();
             match self.peek() {
@@ -394,6 +417,25 @@ impl<'a> Parser<'a> {
         }
         self.at += 1;
         Ok(Json::object(pairs))
+    }
+
+    /// The value of a member, unless it is omitted.
+    fn member(&mut self, key: &str, depth: usize) -> Result<Option<Json>> {
+        match self.select.map_or(Selection::Enter, |select| select(key)) {
+            Selection::Enter => self.value(depth).map(Some),
+            Selection::Whole => {
+                let select = self.select.take();
+                let value = self.value(depth)?;
+                self.select = select;
+                Ok(Some(value))
+            }
+            Selection::Omit => {
+                self.blanks();
+                let length = first_value(&self.text[self.at..]).len();
+                self.at += length;
+                interrupt::spend(1 + length / 64).map(|()| None)
+            }
+        }
     }
 
     fn number(&mut self) -> Result<Json> {
@@ -429,10 +471,11 @@ impl<'a> Parser<'a> {
         if self.check_only {
             return Ok(Json::Null);
         }
-        Ok(Json::Number(self.text[start..self.at].parse()?))
+        let written = &self.text[start..self.at];
+        written.parse::<i64>().map(Numeric::from).or_else(|_| written.parse::<Numeric>()).map(Json::Number)
     }
 
-    fn string(&mut self) -> Result<Text> {
+    fn string(&mut self) -> Result<Cow<'a, str>> {
         let open = self.at;
         self.at += 1;
         let mut out = String::new();
@@ -443,8 +486,11 @@ impl<'a> Parser<'a> {
                 return Err(self.unexpected());
             };
             interrupt::spend(1 + length / 16)?;
-            out.push_str(&rest[..length]);
             self.at += length + 1;
+            if out.is_empty() && rest.as_bytes()[length] == b'"' {
+                return Ok(Cow::Borrowed(&rest[..length]));
+            }
+            out.push_str(&rest[..length]);
             match rest.as_bytes()[length] {
                 b'"' => return Ok(out.into()),
                 b'\\' => out.push(self.escape()?),

@@ -23,7 +23,7 @@ pub enum Parts<'a> {
 pub fn parts(text: &str) -> Result<Parts<'_>> {
     let text = text.trim_matches(is_blank);
     crate::interrupt::spend(text.len() / 8)?;
-    let (mut scan, mut budget) = (Scan { text, at: 1 }, Budget::default());
+    let (mut scan, mut budget) = (items(text).map(first_value), Budget::default());
     match text.as_bytes().first() {
         Some(b'{') => {
             let mut members = Vec::new();
@@ -35,8 +35,7 @@ pub fn parts(text: &str) -> Result<Parts<'_>> {
             Ok(Parts::Object(members))
         }
         Some(b'[') => {
-            let elements = std::iter::from_fn(|| scan.next());
-            elements.map(|part| budget.grow(size_of::<&str>()).map(|()| part)).collect::<Result<_>>().map(Parts::Array)
+            scan.map(|part| budget.grow(size_of::<&str>()).map(|()| part)).collect::<Result<_>>().map(Parts::Array)
         }
         _ => Ok(Parts::Scalar(text)),
     }
@@ -45,8 +44,9 @@ pub fn parts(text: &str) -> Result<Parts<'_>> {
 /// The value of the first member with this key, as written. `Some(None)` if there is none, or the text is not an
 /// object. `None` if a key has an escape, so that [`parts`] is needed. Allocates nothing.
 pub fn plain_member<'a>(text: &'a str, key: &str) -> Option<Option<&'a str>> {
-    let mut scan = Scan { text: text.trim_start_matches(is_blank), at: 1 };
-    while scan.text.starts_with('{')
+    let text = text.trim_start_matches(is_blank);
+    let mut scan = items(text).map(first_value);
+    while text.starts_with('{')
         && let Some(name) = scan.next()
     {
         let value = scan.next()?;
@@ -95,47 +95,68 @@ pub fn shown(value: &str) -> Result<Option<String>> {
     }
 }
 
-struct Scan<'a> {
-    text: &'a str,
-    at: usize,
+/// For the array or object with which `text` begins: the rest of the text from each element, or from each key and each value.
+/// An item is scanned only when the next one is asked for.
+#[doc(hidden)]
+pub fn items(text: &str) -> impl Iterator<Item = &str> {
+    let (bytes, mut last) = (text.as_bytes(), None);
+    std::iter::from_fn(move || {
+        let mut at = last.map_or(1, |last| end_of_value(bytes, last));
+        while matches!(bytes.get(at)?, b' ' | b'\t' | b'\n' | b'\r' | b',' | b':') {
+            at += 1;
+        }
+        last = Some(at);
+        text.get(at..).filter(|_| !matches!(bytes[at], b'}' | b']'))
+    })
 }
 
-impl<'a> Scan<'a> {
-    /// The next key or value inside of the outermost brackets.
-    fn next(&mut self) -> Option<&'a str> {
-        let text: &'a str = self.text;
-        let bytes = text.as_bytes();
-        while bytes.get(self.at).is_some_and(|byte| matches!(byte, b' ' | b'\t' | b'\n' | b'\r' | b',' | b':')) {
-            self.at += 1;
+/// The value with which `text` begins.
+#[doc(hidden)]
+pub fn first_value(text: &str) -> &str {
+    text.get(..end_of_value(text.as_bytes(), 0)).unwrap_or(text)
+}
+
+fn end_of_value(bytes: &[u8], mut at: usize) -> usize {
+    let mut depth = 0usize;
+    while let Some(byte) = bytes.get(at) {
+        at += 1;
+        match byte {
+            b'"' => at = end_of_string(bytes, at),
+            b'{' | b'[' => depth += 1,
+            b'}' | b']' | b',' | b':' | b' ' | b'\t' | b'\n' | b'\r' if depth == 0 => return at - 1,
+            b'}' | b']' => depth -= 1,
+            _ => continue,
         }
-        let start = self.at;
-        let (mut depth, mut in_string) = (0usize, false);
-        while let Some(byte) = bytes.get(self.at) {
-            match byte {
-                b'\\' if in_string => self.at += 1,
-                b'"' => {
-                    in_string = !in_string;
-                    if !in_string && depth == 0 {
-                        self.at += 1;
-                        break;
-                    }
-                }
-                _ if in_string => {}
-                b'{' | b'[' => depth += 1,
-                b'}' | b']' if depth == 0 => break,
-                b'}' | b']' => {
-                    depth -= 1;
-                    if depth == 0 {
-                        self.at += 1;
-                        break;
-                    }
-                }
-                b',' | b':' | b' ' | b'\t' | b'\n' | b'\r' if depth == 0 => break,
-                _ => {}
+        if depth == 0 {
+            break;
+        }
+    }
+    at
+}
+
+/// The position after the quote that closes the string around `at`. Searches eight bytes at a time.
+fn end_of_string(bytes: &[u8], mut at: usize) -> usize {
+    const ONES: u64 = u64::from_le_bytes([1; 8]);
+    // The lowest bit of the result lies in the first byte of `word` that equals `byte`.
+    let matches = |word: u64, byte: u8| {
+        let difference = word ^ (ONES * u64::from(byte));
+        difference.wrapping_sub(ONES) & !difference & (ONES << 7)
+    };
+    loop {
+        while let Some(word) = bytes.get(at..).and_then(<[u8]>::first_chunk).map(|word| u64::from_le_bytes(*word)) {
+            let found = matches(word, b'"') | matches(word, b'\\');
+            if found != 0 {
+                at += found.trailing_zeros() as usize / 8;
+                break;
             }
-            self.at += 1;
+            at += 8;
         }
-        text.get(start..self.at).filter(|part| !part.is_empty())
+        match bytes.get(at) {
+            None => return bytes.len(),
+            Some(b'"') => return at + 1,
+            Some(b'\\') => at += 2,
+            Some(_) => at += 1,
+        }
     }
 }
 

@@ -292,7 +292,7 @@ fn texts(templates: &[&str], size: usize) -> Vec<String> {
 }
 
 /// A node and a client of it.
-struct Bench {
+pub struct Bench {
     cluster: Cluster,
     wire: Wire,
     runtime: Runtime,
@@ -300,7 +300,7 @@ struct Bench {
 }
 
 impl Bench {
-    fn start(release: u16) -> Bench {
+    pub fn start(release: u16) -> Bench {
         let runtime = Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         let cluster = runtime.block_on(Cluster::of_release(1, release));
         let wire = runtime.block_on(Wire::connect(cluster.listener.local_addr()));
@@ -311,6 +311,11 @@ impl Bench {
         for text in texts {
             self.runtime.block_on(self.wire.query(text));
         }
+    }
+
+    /// Runs one text, and returns its allocations.
+    pub fn run(&mut self, text: &str) -> allocation_counter::AllocationInfo {
+        counted_work(self, &[text.to_owned()])
     }
 
     /// The measures of a workload in a schema of its own.
@@ -333,7 +338,7 @@ impl Bench {
         growth
     }
 
-    fn stop(self) {
+    pub fn stop(self) {
         let Bench { cluster, wire, runtime, .. } = self;
         runtime.block_on(async {
             drop(wire);

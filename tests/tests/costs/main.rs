@@ -5,6 +5,7 @@
 //!   wire.rs        a client of the PostgreSQL protocol that allocates nothing
 //!   cases.rs       the statements
 //!   growth.rs      work that must be linear, at two sizes
+//!   bounds.rs      work and memory that must not grow with data that a statement has no use for
 //!   allocations.txt, instructions.txt     the mean of one run of each; 5 % more fails
 //! ```
 //! The counts cover the whole way: listener, session, transaction, Raft and the engine of a data directory. They do not depend on
@@ -13,6 +14,7 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
+mod bounds;
 mod cases;
 mod cluster;
 mod growth;

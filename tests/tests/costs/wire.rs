@@ -73,6 +73,10 @@ impl Wire {
                 }
                 start += 5 + body.len();
             }
+            if start > 0 {
+                self.answer.copy_within(start..end, 0);
+                (start, end) = (0, end - start);
+            }
         }
     }
 

@@ -7,8 +7,8 @@ use super::vector::Vector;
 use crate::eval::{Context, Env};
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::fragment::Compiler;
-use quorate_types::Value;
 use quorate_types::error::Result;
+use quorate_types::{Type, Value};
 use std::borrow::Cow;
 
 /// The compiled form of an expression. Each call takes the expression again: an execution identifies the parts of its
@@ -122,6 +122,10 @@ pub fn formulas_of(exprs: &[Expr], context: &Context<'_>) -> Vec<Formula> {
 fn compile(expr: &Expr, env: &Env) -> Option<Kernel> {
     if let Expr::Column { slot, .. } = expr {
         return Some(Kernel::Column(*slot));
+    }
+    // A kernel knows no types, and would take an unparsed jsonb for json.
+    if expr.any(&mut |part| matches!(part, Expr::Column { ty: Type::Jsonb, .. })) {
+        return None;
     }
     of_code(expr, env).or_else(|| of_long_list(expr, env))
 }

@@ -1,7 +1,7 @@
 //! Binary operators other than comparisons, over values that are not NULL.
 
 use super::as_array;
-use quorate_function::{array, json, math};
+use quorate_function::{array, json, jsonb_text, math};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::arith::{self, ArithOp};
 use quorate_types::budget::{Budget, TextBuilder};
@@ -41,14 +41,23 @@ pub fn binary(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &Ty
         Operator::Contains => contains(left, right),
         Operator::ContainedBy => contains(right, left),
         Operator::Overlaps => overlaps(left, right),
+        Operator::JsonGet | Operator::JsonGetText if let Some(text) = unparsed(left, expr) => {
+            jsonb_text::get_each(text, std::slice::from_ref(right), op == Operator::JsonGetText)
+        }
         Operator::JsonGet => json::get_one(left, right, false),
         Operator::JsonGetText => json::get_one(left, right, true),
         Operator::JsonGetPath | Operator::JsonGetPathText => {
             let path = as_array(right).map(|path| path.values()).unwrap_or_default();
-            json::get(left, path, op == Operator::JsonGetPathText)
+            let get = if unparsed(left, expr).is_some() { jsonb_text::get } else { json::get };
+            get(left, path, op == Operator::JsonGetPathText)
         }
         Operator::JsonExists => json::exists(left, right),
     }
+}
+
+/// The text of a left operand of type jsonb that its scan has not parsed.
+fn unparsed<'v>(operand: &'v Value, expr: &Expr) -> Option<&'v str> {
+    operand.as_str().filter(|_| matches!(expr, Expr::Binary { left, .. } if matches!(left.ty(), Type::Jsonb)))
 }
 
 fn concat(left: &Value, right: &Value, types: &TypeContext) -> Result<Value> {
@@ -70,6 +79,7 @@ fn contains(whole: &Value, part: &Value) -> Result<Value> {
     match (whole, part) {
         (Value::Array(whole), Value::Array(part)) => array::finds(whole, part, true).map(Value::Bool),
         (Value::Jsonb(whole), Value::Jsonb(part)) => json::contains(whole, part).map(Value::Bool),
+        (Value::Json(whole), Value::Jsonb(part)) => jsonb_text::contains(whole, part).map(Value::Bool),
         _ => Err(Error::internal("@> of values that are neither arrays nor jsonb")),
     }
 }

@@ -55,6 +55,7 @@ pub use column::Suitability;
 pub use join::hash::{Hashed, Table, table};
 pub use scan::ScanOperator;
 pub use scan::reduced::{Evaluation, next_piece};
+pub use scan::uses::adapt_scans;
 pub use sort::{SORTED, compare_keys, sorted};
 pub use spool::Spool;
 

@@ -8,7 +8,7 @@ use crate::json_write::document;
 use crate::{Builtin, Call, builtin};
 use quorate_types::budget::ListBuilder;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Json, Type, Value, jsonpath};
+use quorate_types::{Json, Type, Value};
 use std::cell::Cell;
 
 macro_rules! path_function {
@@ -35,8 +35,14 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 ];
 
 /// The result of a walk; `None` if a silent call met an error of the data.
-fn walk<T>(call: &Call<'_>, uses_zone: bool, run: impl FnOnce(&Walk<'_, '_>, &Expr) -> Walked<T>) -> Result<Option<T>> {
-    let (path, root) = (jsonpath::parse_whole(call.text(1))?, tree(call.arg(0))?);
+fn walk<T>(
+    call: &Call<'_>,
+    uses_zone: bool,
+    returns_items: bool,
+    run: impl FnOnce(&Walk<'_, '_>, &Expr) -> Walked<T>,
+) -> Result<Option<T>> {
+    let compiled = call.regexes.json_paths.get(call.text(1))?;
+    let (path, root) = (&compiled.path, compiled.tree(call.arg(0), returns_items)?);
     let (given, none) = (call.given(2).map(tree).transpose()?, Json::Object(Vec::new()));
     let variables = given.as_deref().unwrap_or(&none);
     if !matches!(variables, Json::Object(_)) {
@@ -64,13 +70,13 @@ fn walk<T>(call: &Call<'_>, uses_zone: bool, run: impl FnOnce(&Walk<'_, '_>, &Ex
 }
 
 fn exists(call: &Call<'_>, uses_zone: bool) -> Result<Value> {
-    Ok(walk(call, uses_zone, |walk, path| walk.exists(path))?.into())
+    Ok(walk(call, uses_zone, false, |walk, path| walk.exists(path))?.into())
 }
 
 /// A silent call keeps the items that came before an error.
 fn items(call: &Call<'_>, uses_zone: bool) -> Result<Vec<Json>> {
     let mut kept = Kept::default();
-    walk(call, uses_zone, |walk, path| walk.expr(path, &mut |item| kept.push(item)))?;
+    walk(call, uses_zone, true, |walk, path| walk.expr(path, &mut |item| kept.push(item)))?;
     Ok(kept.items.into_iter().map(|item| item.unwrap_or_else(|moment| Json::String(moment.to_text().into()))).collect())
 }
 
@@ -83,9 +89,11 @@ fn first(call: &Call<'_>, uses_zone: bool) -> Result<Value> {
 }
 
 fn matches(call: &Call<'_>, uses_zone: bool) -> Result<Value> {
-    match items(call, uses_zone)?.as_slice() {
-        [Json::Bool(value)] => Ok(Value::Bool(*value)),
-        [Json::Null] => Ok(Value::Null),
+    let mut kept = Kept::default();
+    walk(call, uses_zone, false, |walk, path| walk.expr(path, &mut |item| kept.push(item)))?;
+    match kept.items.as_slice() {
+        [Ok(Json::Bool(value))] => Ok(Value::Bool(*value)),
+        [Ok(Json::Null)] => Ok(Value::Null),
         _ if call.flag(3, false) => Ok(Value::Null),
         _ => Err(Error::new(SqlState::SINGLETON_SQL_JSON_ITEM_REQUIRED, "single boolean result is expected")),
     }

@@ -2,17 +2,20 @@
 //!
 //! A path is a walk: each accessor takes one item and yields none, one or many. In lax mode, a member accessor unwraps
 //! an array automatically, an element accessor treats a scalar as an array of one, and a missing part yields nothing.
-//! In strict mode all of these are errors. Items are borrowed until they are kept.
+//! In strict mode all of these are errors. Items are borrowed until they are kept. A statement parses a path once, and
+//! of a stored document only the members that the path names (`compiled`).
 //!
 //! Invariant: data errors are `Fault::Data`, which conditions turn into "unknown" and silent calls suppress. All other
 //! errors end the statement.
 
 mod calls;
+mod compiled;
 mod condition;
 mod method;
 mod moment;
 
 pub(crate) use calls::BUILTINS;
+pub(crate) use compiled::PathCache;
 
 use crate::Call;
 use moment::Moment;

@@ -37,6 +37,8 @@ const LIBRARY_WORK: usize = 1 << 24;
 #[derive(Debug, Default)]
 pub struct Regexes {
     compiled: RefCell<Vec<(String, Flags, Arc<Pattern>)>>,
+    /// The patterns of SQL/JSON, which live as long.
+    pub(crate) json_paths: crate::json_path::PathCache,
 }
 
 impl Regexes {

@@ -28,6 +28,8 @@ pub struct KeySearch {
     pub operands: Vec<Expr>,
     /// The values of the keys that name one group of the index, if only that is searched (`Index::grouping`).
     pub group: Vec<Expr>,
+    /// The filter of the scan has no other conditions than the tests of its search.
+    pub is_whole_filter: bool,
 }
 
 impl Search {

@@ -198,6 +198,7 @@ fn search_for(wish: &Wish<'_>, keys: &[Key], condition: &Expr) -> Option<Search>
             test,
             operands,
             group: Vec::new(),
+            is_whole_filter: false,
         }))
     };
     let either = |left: &Expr, right: &Expr, forward: Test, backward: Test| {
@@ -262,6 +263,8 @@ impl Planner {
         want: &Want,
     ) -> Result<Built> {
         self.estimator.scans.set(true);
+        let is_test = |at: usize| searched.parts.iter().any(|(own, part)| *own == at && matches!(part, Search::Key(_)));
+        let is_whole_filter = (0..conjuncts.len()).all(|at| is_test(at) || searched.path.used.contains(&at));
         let mut parts = Vec::with_capacity(searched.parts.len());
         for (at, mut part) in searched.parts.into_iter().filter(|(_, part)| !part.keys().is_empty()) {
             // Making the vector of a row again would be most of the work. A row that is locked may be newer than its entries.
@@ -271,6 +274,9 @@ impl Planner {
             {
                 let is_exact = Expr::Call { function: &syntax::INDEX_IS_EXACT, args: operands.clone(), ty: Type::Bool };
                 conjuncts[at] = Expr::Or(vec![is_exact, conjuncts[at].clone()]);
+            }
+            if let Search::Key(key) = &mut part {
+                key.is_whole_filter = is_whole_filter;
             }
             for operand in part.operands_mut() {
                 *operand = self.slots(operand.clone(), &[])?;
