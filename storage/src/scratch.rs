@@ -1,21 +1,20 @@
 //! Temporary disk space: files without a name, which the system removes when their last user closes them.
 //!
-//! A [`BlockFile`] holds sorted blocks that are read in any order, a [`Spool`] chunks that are read one after the other.
+//! A [`SegmentFile`] holds sorted blocks that are read in any order, a [`Spool`] chunks that are read one after the other.
 //!
 //! Invariant: these files are read only by the process that wrote them.
 
-use crate::Error;
-use crate::sorted::Block;
-use lsm_tree::table::filter::standard_bloom::{Builder as Filter, StandardBloomFilterReader};
-use parking_lot::Mutex;
-use std::fs::{self, File};
-use std::io::{BufReader, Read, Seek, SeekFrom, Write};
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+mod filter;
+mod segment;
 
-/// Bits of Bloom filter for each key of a block on disk: one lookup in a hundred reads a block needlessly.
-const FILTER_BITS: f32 = 10.0;
+pub use filter::{KeyFilter, KeyHash};
+pub use segment::{Segment, SegmentFile};
+
+use crate::Error;
+use std::fs::{self, File};
+use std::io::{BufReader, Read, Seek, Write};
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The directory of a node's temporary files.
 #[derive(Debug)]
@@ -37,12 +36,12 @@ impl Scratch {
         Ok(Scratch { directory, next: AtomicU64::new(0) })
     }
 
-    /// Creates a file for blocks.
+    /// Creates a file for segments.
     ///
     /// # Errors
     /// [`Error::DiskFull`], [`Error::Io`].
-    pub fn block_file(&self) -> Result<BlockFile, Error> {
-        Ok(BlockFile(Arc::new(Mutex::new(self.file()?))))
+    pub fn segment_file(&self) -> Result<SegmentFile, Error> {
+        self.file().map(SegmentFile::new)
     }
 
     /// Creates a file for chunks.
@@ -124,58 +123,6 @@ fn next_chunk(file: &mut BufReader<&mut File>) -> std::io::Result<Option<Vec<u8>
     Ok(Some(chunk))
 }
 
-/// A file of blocks; clones share it. The lock is held for one read or write.
-#[derive(Clone, Debug)]
-pub struct BlockFile(Arc<Mutex<File>>);
-
-/// A block in a file, which lives as long as this does.
-#[derive(Clone, Debug)]
-pub struct StoredBlock {
-    file: BlockFile,
-    offset: u64,
-    length: usize,
-    checksum: u32,
-    filter: Vec<u8>,
-}
-
-impl BlockFile {
-    /// Appends a block. Blocks the thread for as long as the disk takes.
-    ///
-    /// # Errors
-    /// [`Error::DiskFull`], [`Error::Io`].
-    pub fn write(&self, block: &Block) -> Result<StoredBlock, Error> {
-        let mut filter = Filter::with_bpk(block.count(), FILTER_BITS);
-        block.keys().for_each(|key| filter.set_with_hash(Filter::get_hash(key)));
-        let (mut file, bytes) = (self.0.lock(), block.bytes());
-        let offset = file.seek(SeekFrom::End(0)).and_then(|offset| file.write_all(bytes).map(|()| offset));
-        let offset = offset.map_err(|error| Error::io("writing to the scratch directory", error))?;
-        let (length, checksum) = (bytes.len(), crc32fast::hash(bytes));
-        Ok(StoredBlock { file: self.clone(), offset, length, checksum, filter: filter.build() })
-    }
-}
-
-impl StoredBlock {
-    /// Whether the block may have `key`, according to its in-memory filter.
-    pub fn may_have(&self, key: &[u8]) -> bool {
-        let filter = StandardBloomFilterReader::new(&self.filter).ok();
-        filter.is_none_or(|filter| filter.contains_hash(Filter::get_hash(key)))
-    }
-
-    /// Reads the block.
-    ///
-    /// # Errors
-    /// [`Error::Io`], [`Error::Damaged`].
-    pub fn read(&self) -> Result<Block, Error> {
-        let (mut file, mut bytes) = (self.file.0.lock(), vec![0; self.length]);
-        let read = file.seek(SeekFrom::Start(self.offset)).and_then(|_| file.read_exact(&mut bytes));
-        read.map_err(|error| Error::io("reading from the scratch directory", error))?;
-        if crc32fast::hash(&bytes) != self.checksum {
-            return Err(Error::Damaged("a block in the scratch directory does not match its checksum".into()));
-        }
-        Block::from_bytes(bytes.into())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -195,21 +142,11 @@ mod tests {
     }
 
     #[test]
-    fn blocks_come_back_as_written_or_are_refused() {
+    fn opening_removes_what_was_left() {
         let place = tempfile::tempdir().unwrap();
         let directory = place.path().join("scratch");
         fs::create_dir_all(directory.join("0/left")).unwrap();
-        let scratch = Scratch::open(directory.clone()).unwrap();
+        Scratch::open(directory.clone()).unwrap();
         assert!(!directory.exists());
-        let (file, mut builder) = (scratch.block_file().unwrap(), crate::sorted::BlockBuilder::default());
-        let stored = [b"a", b"b"].map(|key| {
-            builder.push(key, &[b"value"]);
-            file.write(&builder.finish().unwrap()).unwrap()
-        });
-        assert_eq!(stored[0].read().unwrap().key(0), b"a");
-        assert!(stored[1].may_have(b"b"));
-        // The position is at the key of the second block now.
-        file.0.lock().write_all(b"c").unwrap();
-        assert!(matches!(stored[1].read(), Err(Error::Damaged(_))));
     }
 }

@@ -173,13 +173,13 @@ impl Drop for SpillFile {
 }
 
 #[cfg(unix)]
-fn free_bytes(file: &File) -> Option<u64> {
+pub(crate) fn free_bytes(file: &File) -> Option<u64> {
     let disk = rustix::fs::fstatvfs(file).ok().filter(|disk| disk.f_blocks > 0)?;
     Some(disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
 #[cfg(not(unix))]
-fn free_bytes(_: &File) -> Option<u64> {
+pub(crate) fn free_bytes(_: &File) -> Option<u64> {
     None
 }
 

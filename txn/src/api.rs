@@ -248,7 +248,8 @@ pub enum Request {
         order: u32,
         held: Option<Grant>,
     },
-    /// A [`Request::Reserve`] of a whole span. Known since `Feature::ReservedSpans`.
+    /// A [`Request::Reserve`] of a whole span. [`Reply::LockNotAvailable`] names a key in its way, and leaves the attempt alive.
+    /// Known since `Feature::ReservedSpans`.
     ReserveSpan(Prepare, ReservedSpan),
     /// Large values of rows that were read at this ID, each with its row's key. [`Reply::Rows`] has the first of them, until it is
     /// full. Known since `Feature::LargeValues`.

@@ -194,6 +194,9 @@ impl fmt::Display for CommitPath {
     }
 }
 
+/// Beyond this many steps, the blocks of a large commit are only counted.
+const MAX_BLOCK_STEPS: usize = 8192;
+
 /// Records steps. Clones share one trace.
 #[derive(Clone, Debug)]
 pub(crate) struct Recorder {
@@ -225,7 +228,10 @@ impl Recorder {
         let (said, index) = said(&delivery.answer);
         let event = Event::Answered { phase, range: part.0, part_key: part.1.to_vec(), said, index };
         self.trace.lock().messages += 2 * delivery.calls;
-        self.note(at, event);
+        let is_block = matches!((phase, said), (Phase::Reserve | Phase::Fill, Said::Register(_)));
+        if !is_block || self.trace.lock().steps.len() < MAX_BLOCK_STEPS {
+            self.note(at, event);
+        }
     }
 
     /// Counts a Raft round that the client's answer waits for.

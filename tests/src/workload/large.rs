@@ -52,7 +52,11 @@ impl Workload for Large {
                 let done = self.read(client, &format!("SELECT mark FROM line WHERE {lines}")).await;
                 client.end(done).await;
             }
-            6..20 => {
+            6..8 => {
+                let done = self.write_beside_schema_change(client, &lines).await;
+                client.end(done).await;
+            }
+            8..20 => {
                 let ticket = {
                     let mut state = self.state.lock();
                     state.ticket += 1;
@@ -134,6 +138,15 @@ impl Large {
         let ticket = self.state.lock().ticket;
         client.query(&format!("INSERT INTO ticket VALUES ({ticket}) ON CONFLICT DO NOTHING")).await?;
         client.query("SELECT pg_sleep(0.3) IS NULL").await.map(drop)
+    }
+
+    /// A change of the catalog makes the rows go as intents.
+    async fn write_beside_schema_change(&self, client: &mut Client, lines: &str) -> Result<(), TargetError> {
+        client.begin(Isolation::Serializable).await?;
+        client
+            .query(&format!("UPDATE line SET mark = -mark - 1, text = repeat('y', {}) WHERE {lines}", LARGE[0]))
+            .await?;
+        client.query(&format!("COMMENT ON TABLE ticket IS '{lines}'")).await.map(drop)
     }
 
     /// Reads a page twice. Each read must show it as a single transaction wrote it.

@@ -13,6 +13,21 @@ pub struct Holding {
     pub grant: Grant,
 }
 
+/// All keys from the first to the last, of which a large commit writes some: in place, or as intents behind the first.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ReservedSpan {
+    pub first: Vec<u8>,
+    pub last: Vec<u8>,
+    /// The approximate number of keys that are written.
+    pub keys: u32,
+}
+
+impl ReservedSpan {
+    pub(crate) fn is_valid(&self) -> bool {
+        self.first <= self.last && self.keys > 0
+    }
+}
+
 /// The terms of a lock beside its mode. Known since `Feature::LockRules`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct LockTerms {

@@ -12,7 +12,7 @@
 //! neither, because the entry that resolves all its keys is queued ahead of any writer's. Such holders are many and
 //! short-lived, so they are passed only to readers of their keys.
 
-use super::{KeyRange, Keys, Own};
+use super::{KeyRange, Keys, Own, Reservation};
 use crate::api::{RecordKey, RegisterState};
 use crate::commit::Core;
 use crate::mvcc::Unresolved;
@@ -20,7 +20,6 @@ use crate::record::Header;
 use crate::{Attempt, StartId, TxnId};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_storage::sorted::Block;
 use quorate_storage::store::Siblings;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -174,7 +173,10 @@ impl Intents {
             self.next += 1;
         }
         let known = self.holders.remove(&id).map(|known| known.keys).unwrap_or_default();
-        let news = std::mem::replace(&mut holder.keys, known);
+        let mut news = std::mem::replace(&mut holder.keys, known);
+        if holder.keys.has_spans() {
+            news.remove_covered(&holder.keys);
+        }
         if !self.large.contains(&id) && (holder.keys.len() + news.len() > FEW || !news.blocks().is_empty()) {
             unlist(&mut self.by_key, id, holder.keys.iter());
             self.large.push(id);
@@ -229,7 +231,7 @@ impl Intents {
     }
 
     /// The next blocks of a decided holder to release, at most `most`, starting with the first that a writer waits for.
-    pub fn next_blocks(&self, record: &RecordKey, most: usize) -> Vec<Block> {
+    pub fn next_blocks(&self, record: &RecordKey, most: usize) -> Vec<Reservation> {
         let Some(blocks) = self.get(record).map(|holder| holder.keys.blocks()) else { return Vec::new() };
         let wanted = self.by_record.get(record).and_then(|id| self.wanted.get(id)?.first());
         let from = wanted.filter(|key| blocks.around(key).is_some()).cloned().unwrap_or_default();
@@ -237,7 +239,7 @@ impl Intents {
     }
 
     /// Releases some blocks of a decided holder, which keeps its other keys.
-    pub fn release(&mut self, record: &RecordKey, blocks: &[Block]) {
+    pub fn release(&mut self, record: &RecordKey, blocks: &[Reservation]) {
         if let Some(holder) = self.by_record.get(record).and_then(|id| self.holders.get_mut(id)) {
             blocks.iter().for_each(|block| holder.keys.release(block));
         }
@@ -297,7 +299,7 @@ impl Intents {
             Some(wanted) => wanted.iter().take(most).cloned().collect(),
             None => holder.keys.single().take(most).map(<[u8]>::to_vec).collect(),
         };
-        let all = next.len() == holder.keys.len();
+        let all = next.len() == holder.keys.len() && holder.keys.blocks().is_empty();
         (next, all)
     }
 
@@ -321,10 +323,8 @@ impl Intents {
     /// The holders whose registers are decided, and these early ones.
     fn decided_and(&self, early: impl Iterator<Item = (Attempt, TxnId, Span)>) -> Option<Arc<Unresolved>> {
         let committed = self.holders().filter(|holder| holder.state == RegisterState::Committed && !holder.is_early);
-        let spans = committed.filter_map(|holder| {
-            let span = Span::new(holder.keys.single().next()?, Span::point(holder.keys.single().next_back()?).end);
-            Some((holder.record.attempt, holder.commit_id?, span))
-        });
+        let spans = committed
+            .filter_map(|holder| Some((holder.record.attempt, holder.commit_id?, holder.keys.span_of_intents()?)));
         let aborted = self.holders().filter_map(Holder::aborted_id).collect();
         Unresolved::with_aborted(Unresolved::new(spans.chain(early)), aborted).map(Arc::new)
     }

@@ -3,8 +3,10 @@
 //! A large transaction has millions. They stay in the lists in which they arrived, and are removed from the front as
 //! their intents are resolved. As long as the chunks ascend, no work is done per key.
 
+use super::Reservation;
 use quorate_storage::Span;
-use quorate_storage::sorted::{Block, Disjoint, KeyBounds};
+use quorate_storage::mutation::planted;
+use quorate_storage::sorted::{Disjoint, KeyBounds};
 use smallvec::{SmallVec, smallvec};
 use std::collections::VecDeque;
 
@@ -15,7 +17,7 @@ type Run = VecDeque<Vec<u8>>;
 pub struct Keys {
     /// Ascending and disjoint; none is empty.
     runs: SmallVec<[Run; 1]>,
-    blocks: Disjoint<Block>,
+    blocks: Disjoint<Reservation>,
 }
 
 impl From<Vec<Vec<u8>>> for Keys {
@@ -27,7 +29,7 @@ impl From<Vec<Vec<u8>>> for Keys {
 
 impl Keys {
     /// The keys of a reservation.
-    pub fn reserved(block: Block) -> Keys {
+    pub fn reserved(block: Reservation) -> Keys {
         let mut keys = Keys::default();
         keys.blocks.insert(block);
         keys
@@ -40,21 +42,21 @@ impl Keys {
 
     /// How many there are.
     pub fn len(&self) -> usize {
-        self.runs.iter().map(Run::len).chain(self.blocks.iter().map(Block::count)).sum()
+        self.runs.iter().map(Run::len).chain(self.blocks.iter().map(Reservation::count)).sum()
     }
 
     /// The least key.
     pub fn first(&self) -> Option<&[u8]> {
-        self.single().take(1).chain(self.blocks.first().map(Block::first_key)).min()
+        self.single().take(1).chain(self.blocks.first().map(Reservation::first_key)).min()
     }
 
     /// The greatest key.
     pub fn last(&self) -> Option<&[u8]> {
-        self.single().next_back().max(self.blocks.last().map(Block::last_key))
+        self.single().next_back().max(self.blocks.last().map(Reservation::last_key))
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
-        self.single().chain(self.blocks.iter().flat_map(Block::keys))
+        self.single().chain(self.blocks.iter().flat_map(Reservation::keys))
     }
 
     /// The keys that have their own intent, ascending.
@@ -63,11 +65,11 @@ impl Keys {
     }
 
     /// The reserved keys.
-    pub fn blocks(&self) -> &Disjoint<Block> {
+    pub fn blocks(&self) -> &Disjoint<Reservation> {
         &self.blocks
     }
 
-    pub fn release(&mut self, block: &Block) {
+    pub fn release(&mut self, block: &Reservation) {
         self.blocks.remove(block.first_key());
     }
 
@@ -79,13 +81,23 @@ impl Keys {
     /// Whether the set contains `key`.
     pub fn contains(&self, key: &[u8]) -> bool {
         self.runs.get(self.run_up_to(key)).is_some_and(|run| place(run, key).is_ok())
-            || self.blocks.around(key).is_some_and(|block| block.find(key).is_some())
+            || self.blocks.around(key).is_some_and(|block| block.contains(key))
     }
 
-    /// The keys in `span`.
+    /// Whether `key` is in a reserved span.
+    pub fn is_in_span(&self, key: &[u8]) -> bool {
+        self.blocks.around(key).is_some_and(Reservation::is_span)
+    }
+
+    /// Whether [`Keys::iter`] leaves keys out.
+    pub fn has_spans(&self) -> bool {
+        self.blocks.iter().any(Reservation::is_span)
+    }
+
+    /// The keys in `span`; see [`Reservation::within`].
     pub fn within(&self, span: &Span) -> impl Iterator<Item = &[u8]> {
         let blocks = self.blocks.overlapping(span).iter();
-        let reserved = blocks.flat_map(move |block| block.within(span).map(|place| block.key(place)));
+        let reserved = blocks.flat_map(move |block| block.within(span));
         let (start, end) = (span.start.clone(), span.end.clone());
         let runs = self.runs[self.run_up_to(&start)..].iter();
         let inside = runs.flat_map(move |run| run.range(place(run, &start).unwrap_or_else(|next| next)..));
@@ -112,6 +124,24 @@ impl Keys {
             }
             self.runs.insert(at, run);
         }
+    }
+
+    /// Removes the keys with their own intent that a span of `other` covers.
+    pub fn remove_covered(&mut self, other: &Keys) {
+        for run in &mut self.runs {
+            run.retain(|key| !other.is_in_span(key));
+            run.shrink_to_fit();
+        }
+        self.runs.retain(|run| !run.is_empty());
+    }
+
+    /// A span that covers all intents, if there may be any. Those in reserved spans are not listed.
+    pub fn span_of_intents(&self) -> Option<Span> {
+        let (first, last) = match self.has_spans() && !planted("intents-in-span-unseen") {
+            true => (self.first()?, self.last()?),
+            false => (self.single().next()?, self.single().next_back()?),
+        };
+        Some(Span::new(first, Span::point(last).end))
     }
 
     /// Removes keys, ignoring those that are not in the set.

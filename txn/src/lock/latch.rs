@@ -7,12 +7,11 @@
 //! is evaluated on top of that version, and its entry follows in the log with a guard that holds only if the earlier
 //! entry was applied.
 
-use super::Own;
+use super::{Own, Reservation};
 use crate::api::Write;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::Span;
-use quorate_storage::sorted::Block;
 use quorate_storage::sorted::KeyBounds;
 use std::collections::BTreeMap;
 
@@ -63,7 +62,7 @@ pub struct Latches {
     /// Oldest first; no list is empty.
     proposed: BTreeMap<Vec<u8>, Vec<UnderWay>>,
     /// Keys that are being reserved, under the latch of their record.
-    blocks: Vec<(Vec<u8>, Block, Latch)>,
+    blocks: Vec<(Vec<u8>, Reservation, Latch)>,
     /// The number of latches ever taken.
     taken: u64,
 }
@@ -80,17 +79,17 @@ impl Latches {
     }
 
     fn latch_of(&self, key: &[u8]) -> Option<&Latch> {
-        let in_block = || self.blocks.iter().find_map(|(_, keys, latch)| keys.find(key).map(|_| latch));
+        let in_block = || self.blocks.iter().find_map(|(_, keys, latch)| keys.contains(key).then_some(latch));
         self.held.get(key).map(|(latch, _)| latch).or_else(in_block)
     }
 
     /// Latches `keys`, which the caller has seen free, for as long as it holds the latch of `record`.
-    pub fn take_block(&mut self, record: Vec<u8>, keys: Block, latch: Latch) {
+    pub fn take_block(&mut self, record: Vec<u8>, keys: Reservation, latch: Latch) {
         self.blocks.push((record, keys, latch));
     }
 
     /// Unlatches the block that was taken with the latch of `record`, if there is one.
-    pub fn release_block(&mut self, record: &[u8]) -> Option<Block> {
+    pub fn release_block(&mut self, record: &[u8]) -> Option<Reservation> {
         let place = self.blocks.iter().position(|(of, ..)| of == record)?;
         Some(self.blocks.remove(place).1)
     }
@@ -125,7 +124,7 @@ impl Latches {
     /// A key of `span` that blocks a read at `at`. Ignores the latches of `own` attempts.
     pub fn blocks_span(&self, span: &Span, at: TxnId, own: Own) -> Option<&[u8]> {
         let mut blocks = self.blocks.iter().filter(|(.., latch)| latch.at <= at && !own.contains(&latch.attempt));
-        if let Some(key) = blocks.find_map(|(_, keys, _)| Some(keys.key(keys.within(span).next()?))) {
+        if let Some(key) = blocks.find_map(|(_, keys, _)| keys.within(span).next()) {
             return Some(key);
         }
         let mut latched = self.held.range::<[u8], _>(super::bounds(span));

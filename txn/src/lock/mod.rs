@@ -7,7 +7,6 @@
 //!  locks        key -> holders and queue (four modes)           until the transaction ends; only here, but handed on
 //!  former       key -> commit ID of its last holder             the next holder needs C above it
 //!  recent       key -> newest commit ID                         answers "changed since?" without the engine
-//!  vacant       span -> nothing visible in it as of an ID       scans begin behind the tombstones
 //! ```
 //! Readers take no latch: a read at S enters the read cache, after which no write can commit at or below S, and needs to
 //! wait only for a write at or below S that is in flight at that moment (a latch or an intent).
@@ -26,7 +25,7 @@ mod keys;
 mod latch;
 mod queue;
 mod recent;
-mod vacant;
+mod reservation;
 mod volatile;
 
 use crate::Attempt;
@@ -41,7 +40,7 @@ pub use keys::Keys;
 pub use latch::{Latch, Latches, Proposed};
 pub use queue::LockSpec;
 pub use recent::{Change, Recent};
-pub use vacant::{Vacancy, Vacant};
+pub use reservation::Reservation;
 pub use volatile::{Grant, LockTable, Owner, Travelling, Wake};
 
 /// Bounds for a map by key.

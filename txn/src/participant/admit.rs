@@ -3,14 +3,17 @@
 use super::registers::superseded_latch;
 use super::state::{RAISING, State, WHOLE_RANGE};
 use crate::api::{Base, LockClass, LockTerms, Prepare, Read, TxnMeta, Write};
-use crate::lock::{self, Change, Holder, Latch, LockSpec, Own};
+use crate::lock::{self, Change, Holder, Latch, LockSpec, Own, Reservation};
 use crate::mvcc::Unresolved;
 use crate::{Attempt, ImpliedLock, ReadSpan, TxnId};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_storage::sorted::{self, KeyBounds};
+use quorate_storage::sorted::KeyBounds;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+/// Maximum keys of one decided attempt that the reservation of a span waits for at a time.
+const MAX_AWAITED: usize = 1024;
 
 /// The reason why a request may not proceed.
 #[derive(Debug)]
@@ -127,7 +130,10 @@ impl State {
             return Err(Block::Busy(key.to_vec()));
         }
         let mut blocking = self.intents.blocks_span(span, reading.settled, [reading.attempt; 2]);
-        match blocking.find(|(key, _)| !reading.skipped.contains(*key)) {
+        // The rows in a reserved span are not known, so they cannot be skipped.
+        let is_span = |key: &[u8], holder: &Holder| holder.keys.is_in_span(key) && !planted("span-skipped");
+        match blocking.find(|(key, holder)| !reading.skipped.contains(*key) || is_span(key, holder)) {
+            Some((key, _)) if reading.skipped.contains(key) => Err(Block::Busy(key.to_vec())),
             Some((key, _)) => Err(Block::Intent(key.to_vec())),
             None => Ok(()),
         }
@@ -360,35 +366,41 @@ impl State {
     }
 
     /// Latches a block of keys that is to be reserved; otherwise as [`State::admit_prepare`].
-    pub fn admit_reservation(
-        &mut self,
-        prepare: &Prepare,
-        keys: &sorted::Block,
-        record: &[u8],
-    ) -> Result<TxnId, Block> {
-        let (meta, span) = (&prepare.meta, keys.span());
+    pub fn admit_reservation(&mut self, prepare: &Prepare, keys: &Reservation, record: &[u8]) -> Result<TxnId, Block> {
+        let meta = &prepare.meta;
         self.keys_free(prepare, record, Patience::Older(meta), Over::Applied)?;
         // None of its rows has a base older than the attempt's birth.
         self.has_history(meta.attempt.birth)?;
-        if self.latches.blocks_span(&span, TxnId(u64::MAX), [meta.attempt; 2]).is_some()
-            && let Some(key) = keys.keys().find(|key| self.latches.is_held(key))
-        {
-            return Err(Block::Busy(key.to_vec()));
-        }
-        if self.intents.foreign_within(&span, prepare.own()) || self.locks.foreign_within(&span, meta.start) {
-            let mut unresolved = Vec::new();
-            keys.keys().try_for_each(|key| {
-                self.not_held((key, false), prepare, Patience::Older(meta), Over::Applied, &mut unresolved)
-            })?;
-            if !unresolved.is_empty() {
-                return Err(Block::Unresolved(unresolved));
-            }
-        }
+        self.reservation_free(prepare, keys)?;
         self.saw(meta.read_id);
         let at = TxnId(self.max_seen.max(self.floor).0 + 1);
         self.latch(prepare, record, at);
         self.latches.take_block(record.to_vec(), keys.clone(), Latch { attempt: meta.attempt, at, claim: false });
         Ok(at)
+    }
+
+    /// Checks that no other transaction writes or has locked a key of `reservation`.
+    fn reservation_free(&self, prepare: &Prepare, reservation: &Reservation) -> Result<(), Block> {
+        let (meta, span) = (&prepare.meta, reservation.span());
+        let is_span = reservation.is_span() && !planted("span-admitted-by-first-key");
+        let mut latched = self.latches.blocks_span(&span, TxnId(u64::MAX), [meta.attempt; 2]);
+        if latched.is_some() && !is_span {
+            latched = reservation.keys().find(|key| self.latches.is_held(key));
+        }
+        if let Some(key) = latched {
+            return Err(Block::Busy(key.to_vec()));
+        }
+        let mut unresolved = Vec::new();
+        let check =
+            |key: &[u8]| self.not_held((key, false), prepare, Patience::Older(meta), Over::Applied, &mut unresolved);
+        if is_span {
+            let others = self.intents.holders().filter(|holder| holder.record.attempt != meta.attempt);
+            let held = others.flat_map(|holder| holder.keys.within(&span).take(MAX_AWAITED));
+            held.chain(self.locks.within(&span).map(|(key, ..)| key)).try_for_each(check)?;
+        } else if self.intents.foreign_within(&span, prepare.own()) || self.locks.foreign_within(&span, meta.start) {
+            reservation.keys().try_for_each(check)?;
+        }
+        if unresolved.is_empty() { Ok(()) } else { Err(Block::Unresolved(unresolved)) }
     }
 
     fn latch(&mut self, prepare: &Prepare, record: &[u8], at: TxnId) {

@@ -7,30 +7,37 @@
 //!   DoCommit    one small entry                            COMMITTED   the rows are visible; the blocks are released
 //!   DoAbort     one small entry                            ABORTED     reads skip ID 90; the rows are undone, then released
 //! ```
+//! Keys that outgrow memory are reserved by spans, which also block the keys between them. After an abort, the rows of a span
+//! are found by their ID, which no other commit has. A span may also cover intents of its attempt: the leader finds those in the
+//! engine, and resolves them before it releases the span.
+//!
 //! A reservation validates nothing. Each row is compared with the version that it replaces when it is applied
 //! ([`NewVersions`]), and a conflict there makes the coordinator propose an abort.
 //!
 //! Invariant: rows are written only while the register is PREPARED, under a guard on its header.
 //! Invariant: a key with a version that is not committed is reserved, and the ID of that version is stored beside the record.
 
+use super::admit;
 use super::prepare::{next_header, vote};
 use super::propose::{Applied, Entry, Latched};
 use super::registers::latch_key;
 use super::service::{Halt, Participant};
 use crate::TxnId;
 use crate::api::{Prepare, RecordKey, RegisterState, Reply};
-use crate::lock::{Holder, Keys};
+use crate::lock::{Holder, Keys, Reservation};
 use crate::mvcc::{self, EntryBatch};
 use crate::record::{self, Header, Intent};
 use quorate_storage::mutation::planted;
 use quorate_storage::range::{Admin, NewVersions};
-use quorate_storage::sorted::{Block, KeyBounds};
+use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Error, Keyspace};
+use quorate_storage::{Error, Keyspace, Span};
 use std::sync::Arc;
 
 /// Maximum number of blocks that one entry releases.
 const RELEASED: usize = 64;
+/// Bytes of a span that are searched for aborted rows at a time.
+const SEARCHED_BYTES: usize = 512 << 10;
 
 impl Participant {
     /// Reserves a block of keys; the register is PENDING afterwards. A repeated request changes nothing.
@@ -38,7 +45,7 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         prepare: Prepare,
-        keys: Block,
+        keys: Reservation,
     ) -> Result<Reply, Halt> {
         let record = RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt };
         let reserved = self.try_reserve(view, &record, &prepare, keys).await;
@@ -50,14 +57,27 @@ impl Participant {
         view: &ReplicaView,
         record: &RecordKey,
         prepare: &Prepare,
-        keys: Block,
+        keys: Reservation,
     ) -> Result<Reply, Halt> {
         let latch = latch_key(record);
-        let bound = self.admit(view, record.attempt, |state| state.admit_reservation(prepare, &keys, &latch)).await?;
+        let admitted =
+            self.admit(view, record.attempt, |state| match state.admit_reservation(prepare, &keys, &latch) {
+                // The attempt may not write that key, so it stays alive and can reserve around it.
+                Err(admit::Block::Locked(key) | admit::Block::Held(key, _)) if keys.is_span() => Ok(Err(key)),
+                other => other.map(Ok),
+            });
+        let bound = admitted.await?.map_err(|key| Box::new(Reply::LockNotAvailable { key }))?;
         let latched = Latched::new(self, latch, Vec::new());
         let before = self.header(record).map_err(|error| self.failed(error))?;
         if let Some(header) = before.filter(|header| header.core.state != RegisterState::Pending) {
             return Ok(vote(&header));
+        }
+        // A late copy of a refused span may arrive before or after the parts that have replaced it.
+        let span = keys.span();
+        if let Some((header, own)) = before.zip(self.reserved_in(record, &span))
+            && !planted("span-reserved-twice")
+        {
+            return Ok(if own.covers(&span) { vote(&header) } else { Reply::Declined });
         }
         let header = next_header(before.as_ref(), prepare, bound, RegisterState::Pending);
         let mut batch = self.intents(record, prepare, before.as_ref(), &header)?;
@@ -68,6 +88,11 @@ impl Participant {
             Applied::Yes(_) => Ok(vote(&header)),
             Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
+    }
+
+    /// The extent of the attempt's first reservation that overlaps `span`.
+    fn reserved_in(&self, record: &RecordKey, span: &Span) -> Option<Span> {
+        self.state.lock().intents.get(record)?.keys.blocks().overlapping(span).first().map(Reservation::span)
     }
 
     /// Writes rows under reserved keys. It takes no latch, so several blocks of an attempt may be in flight at once.
@@ -116,18 +141,29 @@ impl Participant {
         record: &RecordKey,
         header: &Header,
     ) -> Result<bool, Halt> {
-        let (undone, blocks, all, last) = {
+        let (undone, mut blocks, reserved, has_single) = {
             let state = self.state.lock();
             let Some(holder) = state.intents.get(record) else { return Ok(true) };
             let undone = holder.aborted_id();
             let blocks = state.intents.next_blocks(record, if undone.is_some() { 1 } else { RELEASED });
-            let all = blocks.len() == holder.keys.blocks().len();
-            (undone, blocks, all, all && holder.keys.single().next().is_none())
+            (undone, blocks, holder.keys.blocks().len(), holder.keys.single().next().is_some())
         };
+        let mut ready = 0;
+        for block in &blocks {
+            ready += 1;
+            if block.is_span() && self.resolve_span(generation, record, header, block.span()).await? {
+                break;
+            }
+        }
+        blocks.truncate(ready);
+        let all = blocks.len() == reserved;
+        let last = all && !has_single;
         let mut batch = EntryBatch::default();
         for block in &blocks {
-            if let Some(id) = undone {
-                self.undo(generation, block, id).await?;
+            match (block, undone) {
+                (_, None) => {}
+                (Reservation::Keys(keys), Some(id)) => self.undo(generation, keys, id).await?,
+                (Reservation::Span(_), Some(id)) => self.undo_span(generation, block.span(), id).await?,
             }
             batch.delete(Keyspace::Lock, block.first_key().to_vec());
         }
@@ -142,6 +178,39 @@ impl Participant {
         self.propose(entry, move |state| if last { state.resolved(&record) } else { state.released(&record, &blocks) })
             .await?;
         Ok(last)
+    }
+
+    /// Like [`Participant::undo`], for all keys of a span.
+    async fn undo_span(self: &Arc<Self>, generation: u64, mut rest: Span, id: TxnId) -> Result<(), Halt> {
+        while rest.start < rest.end {
+            self.current(generation)?;
+            match self.keys_written_at(&mut rest, id).map_err(|error| self.failed(error))? {
+                Some(keys) => self.undo(generation, &keys, id).await?,
+                None => tokio::task::yield_now().await,
+            }
+            if planted("span-undone-in-part") {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// The keys at the start of `rest` whose newest version has this ID. Shrinks `rest` to the part that is not searched yet.
+    fn keys_written_at(&self, rest: &mut Span, id: TxnId) -> Result<Option<Block>, Error> {
+        let (mut keys, mut bytes) = (BlockBuilder::default(), 0);
+        for pair in self.engine.scan(Keyspace::Data, &rest.clone()) {
+            let (key, stored) = pair?;
+            if bytes >= SEARCHED_BYTES {
+                rest.start = key.to_vec();
+                return Ok(keys.finish());
+            }
+            bytes += key.len() + stored.len();
+            if mvcc::newest_id(&stored)? == id {
+                keys.push(&key, &[]);
+            }
+        }
+        rest.start.clone_from(&rest.end);
+        Ok(keys.finish())
     }
 
     /// Restores the versions that those at `id` replaced. Nothing else writes these keys while they are reserved.

@@ -42,7 +42,7 @@ use crate::record::{self, Header, Intent, Plan};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
-use quorate_storage::{Error, Keyspace};
+use quorate_storage::{Error, Keyspace, Span};
 use std::sync::Arc;
 
 /// Bytes of versions and keys after which an entry ends; the rest follows in further entries.
@@ -188,6 +188,45 @@ impl Participant {
             Applied::Yes(_) => Ok(last),
             Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
+    }
+
+    /// Resolves the intents in a reserved span, under the latch of its record. Returns whether there were any.
+    pub(super) async fn resolve_span(
+        self: &Arc<Self>,
+        generation: u64,
+        record: &RecordKey,
+        header: &Header,
+        span: Span,
+    ) -> Result<bool, Halt> {
+        // The first key holds the reservation itself.
+        let mut rest = Span::new(Span::point(&span.start).end, span.end);
+        let mut has_any = false;
+        while rest.start < rest.end {
+            let keys = self.first_intents(&rest).map_err(|error| self.failed(error))?;
+            let mut batch = EntryBatch::with_capacity(keys.len());
+            let taken = self.resolve_some(&mut batch, record, header, &keys)?;
+            let Some(last) = keys[..taken].last() else { break };
+            if let Applied::Guard(_) = self.propose(Entry::new(generation, batch), |_| {}).await? {
+                return Err(Box::new(Reply::NotReady));
+            }
+            rest.start = Span::point(last).end;
+            has_any = true;
+        }
+        Ok(has_any)
+    }
+
+    /// The keys of as many intents of `span` as one entry resolves.
+    fn first_intents(&self, span: &Span) -> Result<Vec<Vec<u8>>, Error> {
+        let (mut keys, mut bytes) = (Vec::new(), 0);
+        for pair in self.engine.scan(Keyspace::Lock, span).take(PIECE_KEYS) {
+            let (key, stored) = pair?;
+            keys.push(key.to_vec());
+            bytes += key.len() + stored.len();
+            if bytes >= ENTRY_BYTES {
+                break;
+            }
+        }
+        Ok(keys)
     }
 
     /// Adds the resolution of the intents on `keys` until the entry is full; returns how many were added.

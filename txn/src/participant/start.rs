@@ -9,7 +9,7 @@ use super::propose::{Applied, Entry};
 use super::service::{Halt, Participant};
 use super::state::Floors;
 use crate::api::RecordKey;
-use crate::lock::{Holder, Keys, Recent, Travelling, Vacant};
+use crate::lock::{Holder, Keys, Recent, Travelling};
 use crate::mvcc::EntryBatch;
 use crate::record::{self, Intent};
 use crate::{Attempt, TxnId};
@@ -17,7 +17,6 @@ use bytes::Bytes;
 use quorate_storage::keys::ARBITER_PREFIX;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::merge::{SEALED, UNFLUSHED};
-use quorate_storage::sorted::Block;
 use quorate_storage::{Engine, Error, Keyspace, RangeId, Span, keys};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -116,9 +115,11 @@ impl Participant {
         for pair in self.engine.scan(Keyspace::Lock, &span.in_keyspace(Keyspace::Lock)) {
             let (key, stored) = pair?;
             let intent = Intent::decode(&stored)?;
+            let reservation = intent.reservation()?;
             let (single, reserved) = keys_of.entry((intent.part_key, intent.attempt)).or_default();
-            match intent.reserved {
-                Some(block) => reserved.add(Keys::reserved(Block::from_bytes(block)?)),
+            match reservation {
+                Some(reservation) => reserved.add(Keys::reserved(reservation)),
+                None if reserved.is_in_span(&key) => {}
                 None => single.push(key.to_vec()),
             }
         }
@@ -154,7 +155,7 @@ impl Participant {
         let mut state = self.state.lock();
         state.floor = if planted("floor-ignored") { TxnId(0) } else { floor };
         (state.floors, state.raising) = (floors, floors);
-        (state.recent, state.vacant) = (Recent::new(floor), Vacant::default());
+        state.recent = Recent::new(floor);
         state.saw(floor);
         state.locks.unpack(locks);
         for holder in holders.into_iter().filter(|_| !planted("intents-unloaded")) {

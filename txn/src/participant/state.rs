@@ -3,14 +3,14 @@
 use super::ahead::Ahead;
 use crate::api::{RecordKey, RegisterState};
 use crate::lock::{
-    FormerHolders, Holder, Intents, Latches, LockTable, Proposed, ReadCache, Recent, Ticket, Vacant, Wake,
+    FormerHolders, Holder, Intents, Latches, LockTable, Proposed, ReadCache, Recent, Reservation, Ticket, Wake,
 };
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::mutation::planted;
-use quorate_storage::sorted::{Block, KeyBounds};
+use quorate_storage::sorted::KeyBounds;
 use quorate_storage::{Keyspace, Span};
 use smallvec::SmallVec;
 use std::collections::btree_map::Entry;
@@ -79,7 +79,6 @@ pub(super) struct State {
     pub stopped: bool,
     pub cache: ReadCache,
     pub recent: Recent,
-    pub vacant: Vacant,
     pub swept: super::memory::Swept,
     pub latches: Latches,
     pub intents: Intents,
@@ -119,7 +118,6 @@ impl State {
             stopped: false,
             cache: ReadCache::default(),
             recent: Recent::new(TxnId(u64::MAX)),
-            vacant: Vacant::default(),
             swept: Default::default(),
             latches: Latches::default(),
             intents: Intents::default(),
@@ -177,7 +175,7 @@ impl State {
     /// are fewer.
     pub fn waited_for(&self, record: &RecordKey) -> Vec<Vec<u8>> {
         let Some(holder) = self.intents.get(record).filter(|_| !self.waiters.is_empty()) else { return Vec::new() };
-        if holder.keys.len() < self.waiters.len() {
+        if holder.keys.len() < self.waiters.len() && !holder.keys.has_spans() {
             holder.keys.iter().filter(|key| self.waiters.contains_key(*key)).map(<[u8]>::to_vec).collect()
         } else {
             self.waiters.keys().filter(|key| holder.keys.contains(key)).cloned().collect()
@@ -353,13 +351,13 @@ impl State {
     }
 
     /// Notes that some blocks of a decided holder are released.
-    pub fn released(&mut self, record: &RecordKey, blocks: &[Block]) {
+    pub fn released(&mut self, record: &RecordKey, blocks: &[Reservation]) {
         self.intents.release(record, blocks);
         blocks.iter().for_each(|block| self.wake_block(block));
     }
 
-    fn wake_block(&mut self, block: &Block) {
-        let waited_for: Vec<Vec<u8>> = self.waiters.keys().filter(|key| block.find(key).is_some()).cloned().collect();
+    fn wake_block(&mut self, block: &Reservation) {
+        let waited_for: Vec<Vec<u8>> = self.waiters.keys().filter(|key| block.contains(key)).cloned().collect();
         waited_for.iter().for_each(|key| self.wake(key));
     }
 

@@ -8,7 +8,8 @@
 //!  Lock     key                                                 intent
 //!
 //!  header   seq (8, BE) | state (1) | commit ID (8, BE) | if undecided: Undecided (bincode)
-//!  intent   attempt (32) | length of part_key (8, BE) | part_key | 0 deletes; 1, value; 2, block of reserved keys
+//!  intent   attempt (32) | length of part_key (8, BE) | part_key | 0 deletes; 1, value; 2, block of reserved keys;
+//!                                                                  3, reserved span (bincode)
 //!  attempt  gateway (8, BE) | incarnation (8, BE) | counter (8, BE) | birth (8, BE)
 //! ```
 //! `seq` counts the header's changes, so that a guard compares eight bytes ([`quorate_storage::Expect::StartsWith`]). A
@@ -24,8 +25,9 @@
 //! Invariant: nothing is ever written under a decided header's key again, until it is collected together with every other
 //! record of attempts that old.
 
-use crate::api::{RecordKey, Register, RegisterState};
+use crate::api::{RecordKey, Register, RegisterState, ReservedSpan};
 use crate::commit::Core;
+use crate::lock::Reservation;
 use crate::{Attempt, Ballot, ReadSpan, StartId, TxnId};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -37,7 +39,8 @@ pub const PLAN: u8 = 1;
 const TOKEN: u8 = 2;
 /// The suffix for the key that stores the ID of the rows written in place.
 pub const FILL: u8 = 3;
-const RESERVATION: u8 = 2;
+const RESERVED_KEYS: u8 = 2;
+const RESERVED_SPAN: u8 = 3;
 const CLOSED: u8 = 0;
 const NEWEST: u8 = 1;
 /// Maximum number of entries that one call of [`old`] examines.
@@ -101,7 +104,7 @@ pub struct Intent {
     pub part_key: Bytes,
     /// The new value; `None` deletes.
     pub value: Option<Bytes>,
-    /// Instead of a value: an encoded [`Block`] of reserved keys, the first of which is the intent's own key.
+    /// Instead of a value: the kind and the bytes of a reservation, which begins at the intent's own key.
     pub reserved: Option<Bytes>,
 }
 
@@ -321,9 +324,23 @@ impl Intent {
         Intent::encode_kind(attempt, part_key, u8::from(value.is_some()), value.unwrap_or_default())
     }
 
-    /// The bytes of the intent that stands for a block of reserved keys.
-    pub fn encode_reservation(record: &RecordKey, keys: &Block) -> Vec<u8> {
-        Intent::encode_kind(record.attempt, &record.part_key, RESERVATION, keys.bytes())
+    /// The bytes of the intent that stands for a reservation.
+    pub fn encode_reservation(record: &RecordKey, reservation: &Reservation) -> Vec<u8> {
+        let encode = |kind, content: &[u8]| Intent::encode_kind(record.attempt, &record.part_key, kind, content);
+        match reservation {
+            Reservation::Keys(keys) => encode(RESERVED_KEYS, keys.bytes()),
+            Reservation::Span(span) => encode(RESERVED_SPAN, &codec::encode(span)),
+        }
+    }
+
+    /// Parses the reservation that the intent stands for, if any.
+    pub fn reservation(&self) -> Result<Option<Reservation>, Error> {
+        let Some(stored) = &self.reserved else { return Ok(None) };
+        if stored.starts_with(&[RESERVED_KEYS]) {
+            return Ok(Some(Reservation::Keys(Block::from_bytes(stored.slice(1..))?)));
+        }
+        let span: ReservedSpan = codec::decode(&stored[1..])?;
+        if span.is_valid() { Ok(Some(Reservation::Span(span))) } else { Err(damaged("reservation")) }
     }
 
     fn encode_kind(attempt: Attempt, part_key: &[u8], kind: u8, content: &[u8]) -> Vec<u8> {
@@ -346,7 +363,7 @@ impl Intent {
         let (value, reserved) = match rest.split_first().ok_or_else(bad)? {
             (0, []) => (None, None),
             (1, value) => (Some(stored.slice_ref(value)), None),
-            (&RESERVATION, keys) => (None, Some(stored.slice_ref(keys))),
+            (&(RESERVED_KEYS | RESERVED_SPAN), _) => (None, Some(stored.slice_ref(rest))),
             _ => return Err(bad()),
         };
         Ok(Intent { attempt: attempt_of(attempt), part_key: stored.slice_ref(part_key), value, reserved })

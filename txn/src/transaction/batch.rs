@@ -7,6 +7,7 @@ use crate::TxnId;
 use crate::api::Base;
 use crate::error::Result;
 use ahash::AHashSet;
+use quorate_storage::Span;
 use std::ops::Range;
 
 /// Fewer writes than these are buffered one by one, where later reads find them faster.
@@ -52,6 +53,11 @@ impl WriteBatch {
     /// The bytes of their keys and values.
     pub fn size(&self) -> usize {
         self.bytes.len()
+    }
+
+    /// The approximate bytes that the writes take, here or in a transaction.
+    pub fn memory(&self) -> usize {
+        self.size() + self.count() * super::cut::WRITE_OVERHEAD
     }
 
     /// Key and value of the write at an index, in arrival order.
@@ -129,9 +135,26 @@ impl Transaction {
         self.make_room().await.map(|()| true)
     }
 
+    /// A copy of its first writes in `rest`, of about `bytes` of [memory](WriteBatch::memory). Moves `rest` behind them.
+    ///
+    /// # Errors
+    /// Spilled writes cannot be read from disk.
+    pub fn copy_writes(&self, rest: &mut Span, bytes: usize) -> Result<WriteBatch> {
+        let (mut writes, mut batch) = (self.overlay.iter(rest, false), WriteBatch::default());
+        while batch.memory() < bytes
+            && let Some(write) = writes.advance()?
+        {
+            batch.push(write.key, write.value);
+        }
+        if let Some(last) = batch.count().checked_sub(1) {
+            rest.start = Span::point(batch.get(last).0).end;
+        }
+        Ok(batch)
+    }
+
     fn write_sorted(&mut self, batch: &WriteBatch, base: Base) {
         self.overlay.write_all(batch, base);
         self.memory.keys(batch.count(), batch.keys().map(<[u8]>::len).sum());
-        self.memory.sorted(self.overlay.spilled.resident());
+        self.count_sorted();
     }
 }

@@ -12,14 +12,14 @@ use super::options::Isolation;
 use super::overlay::WriteRef;
 use super::path::PROPOSAL_BYTES;
 use super::read::check_key;
+use super::reserver::Reserver;
 use crate::api::{Base, Holding, Prepare, TxnMeta, Write};
 use crate::error::{Error, Result};
-use crate::lock::is_of_table;
+use crate::lock::{Reservation, is_of_table};
 use crate::router::Route;
 use crate::{Attempt, ReadSpan, TxnId};
-use quorate_storage::Span;
 use quorate_storage::range::MAX_COMMAND_BYTES;
-use quorate_storage::sorted::{Block, BlockBuilder};
+use quorate_storage::{Feature, Span};
 use std::sync::Arc;
 
 /// Maximum bytes of one key and its value. The rest of a proposal is left for the key's copies in guards, and for the
@@ -29,8 +29,8 @@ pub const MOST_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
 pub(super) const WRITE_OVERHEAD: usize = 32;
 /// Maximum bytes of writes in all votes of a commit, which are sent at once. Parts beyond that count as large.
 const MOST_VOTED_BYTES: usize = 16 << 20;
-/// Size at which a block of reserved keys is full.
-const RESERVATION_BYTES: usize = 512 << 10;
+/// Bytes of writes after which the grouping lets other tasks run.
+const TURN_BYTES: usize = 2 << 20;
 /// Maximum number of ranges that one transaction may write in, and maximum bytes of their part keys in an acceptor's
 /// record.
 const MOST_PARTS: usize = 10_000;
@@ -43,8 +43,9 @@ pub(super) struct Part {
     pub part_key: Vec<u8>,
     /// Empty if the part is large.
     writes: Vec<Write>,
-    /// For a large part: the keys whose rows are written in place.
-    pub reserved: Vec<Block>,
+    /// For a large part: the keys whose rows are written in place, and spans over intents.
+    pub reserved: Vec<Reservation>,
+    pub keys_in_place: usize,
     pub is_large: bool,
     pub keys: usize,
     pub bytes: usize,
@@ -65,6 +66,7 @@ impl Part {
             part_key,
             writes,
             reserved,
+            keys_in_place: 0,
             is_large: false,
             keys: 0,
             bytes: 0,
@@ -157,7 +159,7 @@ impl Transaction {
     }
 
     async fn cut_writes(&self) -> Result<Vec<Part>> {
-        let (mut parts, mut room, mut reserved) = (Vec::new(), MOST_VOTED_BYTES, BlockBuilder::default());
+        let (mut parts, mut room, mut reserver) = (Vec::new(), MOST_VOTED_BYTES, None);
         let mut writes = self.overlay.iter(&Span::all(), false);
         let mut next = writes.advance()?;
         while let Some(WriteRef { key: first, .. }) = next {
@@ -166,27 +168,43 @@ impl Transaction {
             let token = Some(self.first).filter(|first| parts.is_empty() && *first != self.attempt);
             let mut part = Part::new(self.client.router().locate(first).await?, first.to_vec(), token);
             while let Some(write) = next.filter(|write| *write.key < *part.route.descriptor.span.end) {
+                let turn = part.bytes / TURN_BYTES;
                 part.bytes += checked_size(write)? + WRITE_OVERHEAD + part.part_key.len();
                 part.keys += 1;
                 part.is_large = part.bytes > PROPOSAL_BYTES.min(room);
                 if part.is_large {
                     let earlier = std::mem::take(&mut part.writes);
-                    let keys = earlier.iter().map(|write| write.key.as_slice()).chain([write.key]);
-                    keys.filter(|key| self.goes_in_place(key)).for_each(|key| reserved.push(key, &[]));
+                    let reserver = reserver.get_or_insert_with(|| self.reserver());
+                    for key in earlier.iter().map(|write| write.key.as_slice()).chain([write.key]) {
+                        if self.goes_in_place(key) {
+                            part.keys_in_place += 1;
+                            reserver.push(key);
+                        } else if self.may_reserve(key) {
+                            reserver.push_intent(key);
+                        } else {
+                            reserver.skip();
+                        }
+                    }
                 } else {
                     part.writes.push(self.to_write(write));
                 }
-                if reserved.size() >= RESERVATION_BYTES {
-                    part.reserved.extend(reserved.finish());
+                if part.bytes / TURN_BYTES > turn {
                     tokio::task::yield_now().await;
                 }
                 next = writes.advance()?;
             }
-            part.reserved.extend(reserved.finish());
+            if let Some(reserver) = &mut reserver {
+                part.reserved = reserver.finish();
+            }
             room -= if part.is_large { 0 } else { part.bytes };
             parts.push(part);
         }
         check_width(&parts).map(|()| parts)
+    }
+
+    fn reserver(&self) -> Box<Reserver> {
+        let has_spans = self.client.version().has(Feature::ReservedSpans);
+        Box::new(Reserver::new(self.memory.room_beside_spans().filter(|_| has_spans)))
     }
 
     /// Converts a buffered write for its range. The read set must be settled.

@@ -14,10 +14,11 @@ use super::cut::{Part, WRITE_OVERHEAD};
 use super::handle::Transaction;
 use super::overlay::WriteRef;
 use super::window::{LARGEST_BLOCK, Window};
-use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request, Write};
+use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request, ReservedSpan, Write};
 use crate::commit::is_wide;
 use crate::coordinator::{Abort, Filler, Plan, Shape, unexpected};
 use crate::error::{Error, Result, RetryReason};
+use crate::lock::Reservation;
 use crate::router::{Answer, Route};
 use crate::trace::{Phase, Recorder};
 use crate::{ReadSpan, TxnId, mvcc};
@@ -25,6 +26,7 @@ use async_trait::async_trait;
 use futures::future::{TryFutureExt, join, try_join_all};
 use futures::stream::{FuturesUnordered, StreamExt};
 use quorate_storage::Span;
+use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::range::NewVersions;
 use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
 use std::sync::Arc;
@@ -39,6 +41,10 @@ const BLOCK_ROWS: usize = 8192;
 const MOST_PIECES: usize = 2048;
 /// Row locks travel in the entry of a split. With more than these, splitting is left until after the commit.
 const MOST_MOVED_LOCKS: usize = 16 << 10;
+const MOST_MOVED_KEY_BYTES: u64 = 700 << 10;
+
+/// Maximum keys of other transactions that are left out of one reserved span. Each costs an entry.
+const MAX_HOLES: usize = 256;
 
 impl Client {
     /// Sets the size in bytes beyond which a large commit splits a range before it writes there.
@@ -85,16 +91,22 @@ impl Transaction {
 
     /// Whether the row of `key` is written in place, if its part is large.
     pub(super) fn goes_in_place(&self, key: &[u8]) -> bool {
+        self.may_reserve(key) && (!self.changes_catalog || self.is_private(key))
+    }
+
+    /// Whether the write of `key` needs no other checks than a reservation and its row get.
+    pub(super) fn may_reserve(&self, key: &[u8]) -> bool {
         self.large_writes
             && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key)
             && self.base_for_lock(key).is_none()
-            && (!self.changes_catalog || self.is_private(key))
     }
 
     /// Splits the ranges that the writes would make too large: they cannot be split during the commit.
     pub(super) async fn split_ahead(&self) -> Result<()> {
         let (router, sizes, mut keys) = (self.client.router(), self.overlay.spilled.sizes(), Vec::new());
-        let mut rest = if self.memory.locked_rows() > MOST_MOVED_LOCKS { &[] } else { sizes.as_slice() };
+        let has_many_locks =
+            self.memory.locked_rows() > MOST_MOVED_LOCKS || self.memory.locked_bytes() > MOST_MOVED_KEY_BYTES;
+        let mut rest = if has_many_locks { &[] } else { sizes.as_slice() };
         while let Some((first, _)) = rest.first() {
             let route = router.locate(first).await?;
             let (inside, behind) = rest.split_at(rest.partition_point(|(key, _)| route.descriptor.span.contains(key)));
@@ -127,7 +139,11 @@ impl Transaction {
             changes_catalog: self.changes_catalog,
             wide: is_wide(parts.len()) && detached.is_none() && self.large_writes,
             patience: self.patience(&parts),
-            reserved: parts.iter().filter_map(|part| Some((part.part_key(), extent(&part.reserved)?))).collect(),
+            reserved: parts
+                .iter()
+                .filter(|part| part.keys_in_place > 0)
+                .filter_map(|part| Some((part.part_key(), extent(&part.reserved)?)))
+                .collect(),
         };
         let takes_long = detached.is_some() || shape.is_announced() || parts.iter().any(|part| part.is_large);
         if takes_long && self.locker.is_none() {
@@ -161,17 +177,63 @@ impl Transaction {
     /// Sends the reservations and chunks that precede a part's vote; returns the vote.
     async fn lay_part(&self, mut part: Part, recorder: &Recorder) -> Result<(Arc<Route>, Prepare), Refusal> {
         let reserved = std::mem::take(&mut part.reserved);
-        let has_chunks = part.is_large && reserved.iter().map(Block::count).sum::<usize>() < part.keys;
+        let has_chunks = part.is_large && part.keys_in_place < part.keys;
         let (route, mut prepare) = part.prepare(self.meta(), TxnId(0), false);
         let reads = std::mem::take(&mut prepare.reads);
-        for keys in reserved {
-            let reserve = || Request::Reserve(prepare.clone(), keys.clone());
-            self.send_ahead(&route, &prepare.part_key, Phase::Reserve, reserve, recorder).await?;
+        for reservation in reserved {
+            match reservation {
+                Reservation::Keys(keys) => {
+                    let reserve = || Request::Reserve(prepare.clone(), keys.clone());
+                    pending(
+                        &route,
+                        self.send_ahead(&route, &prepare.part_key, Phase::Reserve, reserve, recorder).await,
+                    )?;
+                }
+                Reservation::Span(span) => self.reserve_span(&route, &prepare, span, recorder).await?,
+            }
         }
         if has_chunks {
             prepare.writes = self.spill(&route, &prepare, recorder).await?;
         }
         Ok((route, Prepare { reads, ..prepare }))
+    }
+
+    /// Reserves a span, without the keys that other transactions hold and this one does not write.
+    async fn reserve_span(
+        &self,
+        route: &Arc<Route>,
+        prepare: &Prepare,
+        span: ReservedSpan,
+        recorder: &Recorder,
+    ) -> Result<(), Refusal> {
+        let (mut spans, mut holes) = (vec![span], 0);
+        while let Some(span) = spans.pop() {
+            let reserve = || Request::ReserveSpan(prepare.clone(), span.clone());
+            match self.send_ahead(route, &prepare.part_key, Phase::Reserve, reserve, recorder).await {
+                Answer::Reply(Reply::LockNotAvailable { key }) => {
+                    holes += 1;
+                    let parts = self.around(span, &key).map_err(Err)?.filter(|_| holes <= MAX_HOLES);
+                    spans.extend(parts.ok_or(Ok(Abort::Conflict(RetryReason::WriteConflict { newest: TxnId(0) })))?);
+                }
+                answer => pending(route, answer)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// The parts of `span` on both sides of `hole`; `None` if that key cannot be left out.
+    fn around(&self, span: ReservedSpan, hole: &[u8]) -> Result<Option<Vec<ReservedSpan>>> {
+        let (next, keys) = (Span::point(hole).end, span.keys.div_ceil(2));
+        let is_inside = *span.first <= *hole && *hole < *span.last && next.len() <= MAX_KEY_BYTES;
+        // The second part is stored under `next`, which therefore must get no intent.
+        if !is_inside || self.overlay.get(hole)?.is_some() || self.overlay.get(&next)?.is_some() {
+            return Ok(None);
+        }
+        let mut parts = vec![ReservedSpan { first: next, last: span.last, keys }];
+        if let Some(write) = self.overlay.iter(&Span::new(span.first.clone(), hole), true).advance()? {
+            parts.push(ReservedSpan { first: span.first, last: write.key.to_vec(), keys });
+        }
+        Ok(Some(parts))
     }
 
     /// Writes intents in chunks; returns the last chunk, which is sent with the vote.
@@ -189,13 +251,13 @@ impl Transaction {
             // Build the next chunk while this one is in flight.
             let (sent, made) =
                 join(self.send_ahead(route, &prepare.part_key, Phase::Spill, spill, recorder), async { next() }).await;
-            following = sent.and(made)?;
+            following = pending(route, sent).and(made)?;
             self.progress().advance(chunk.writes.len());
         }
         Ok(writes)
     }
 
-    /// Sends a request that leaves the register PENDING.
+    /// Sends a request that precedes the vote.
     async fn send_ahead(
         &self,
         route: &Arc<Route>,
@@ -203,18 +265,12 @@ impl Transaction {
         phase: Phase,
         make: impl Fn() -> Request,
         recorder: &Recorder,
-    ) -> Result<(), Refusal> {
+    ) -> Answer {
         let at = recorder.now();
         let delivery = self.client.router().send(route, make).await;
         recorder.answered(at, phase, (route.descriptor.id, part_key), &delivery);
         recorder.round();
-        match delivery.answer {
-            Answer::Reply(Reply::Register(register)) if register.state == RegisterState::Pending => Ok(()),
-            Answer::Reply(Reply::TooOld { floor }) => Err(Ok(Abort::TooOld { floor })),
-            Answer::Reply(reply) => Err(conflict(&reply).map(Abort::Conflict)),
-            Answer::Moved => Err(Ok(Abort::Moved)),
-            Answer::Unavailable => Err(Err(Error::Unavailable(Some(route.descriptor.id)))),
-        }
+        delivery.answer
     }
 
     /// Sends one block of rows; in halves, if it replaces more than an entry may.
@@ -287,6 +343,17 @@ impl Filler for Transaction {
 /// The reason why a part could not be sent: either the attempt is aborted, or the commit fails.
 type Refusal = Result<Abort>;
 
+/// Checks that a request has left the register PENDING.
+fn pending(route: &Route, answer: Answer) -> Result<(), Refusal> {
+    match answer {
+        Answer::Reply(Reply::Register(register)) if register.state == RegisterState::Pending => Ok(()),
+        Answer::Reply(Reply::TooOld { floor }) => Err(Ok(Abort::TooOld { floor })),
+        Answer::Reply(reply) => Err(conflict(&reply).map(Abort::Conflict)),
+        Answer::Moved => Err(Ok(Abort::Moved)),
+        Answer::Unavailable => Err(Err(Error::Unavailable(Some(route.descriptor.id)))),
+    }
+}
+
 /// The reason why a range refused a chunk of an attempt. A chunk alone commits nothing.
 fn conflict(reply: &Reply) -> Result<RetryReason> {
     match reply {
@@ -296,7 +363,7 @@ fn conflict(reply: &Reply) -> Result<RetryReason> {
     }
 }
 
-fn extent(blocks: &[Block]) -> Option<Span> {
+fn extent(blocks: &[Reservation]) -> Option<Span> {
     Some(Span { start: blocks.first()?.span().start, end: blocks.last()?.span().end })
 }
 

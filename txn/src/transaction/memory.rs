@@ -1,12 +1,19 @@
 //! Accounts for the memory of open transactions' writes, with one account per node.
 //!
-//! A transaction keeps its writes at its gateway until it commits. Writes that exceed memory spill to disk
-//! ([`super::spilled`]), but the ranges keep the keys of its intents in memory until they are resolved. A large
-//! transaction is refused when no room is left; small transactions keep running even beside one that uses up the limit.
+//! A transaction keeps its writes at its gateway until it commits. When the account is overdrawn, a large one gives way:
+//!
+//! ```text
+//!   writes                          go to disk (`spilled.rs`)
+//!   keys, which leaders will keep   are reserved by spans instead (`reserver.rs`)
+//!   locks                           stay; constraints take no more of them long before
+//! ```
+//! It is refused if the rest does not fit. Small transactions keep running even beside one that uses up the limit.
 
 use super::handle::Transaction;
+use super::reads::MOST_SPANS;
+use super::spilled::Resident;
 use crate::error::{Error, Result};
-use quorate_storage::scratch::Scratch;
+use quorate_storage::Feature;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,6 +27,12 @@ const LOCK: u64 = 200;
 const MOST_BUFFERED: u64 = 8 << 20;
 /// Blocks of one transaction beyond this many bytes go to disk.
 const MOST_SORTED: u64 = 128 << 20;
+/// Maximum bytes of the filter of one transaction's keys.
+const MAX_FILTER: u64 = 32 << 20;
+/// The default of the bytes of keys beyond which a commit reserves spans, however much memory its gateway has.
+const MAX_EXACT_KEYS: u64 = 2 << 30;
+/// Constraints lock until the locks of a transaction take the limit divided by this.
+const LOCK_SHARE: u64 = 10;
 
 /// The bytes that every transaction may write, however much the others use.
 const SPARE: u64 = 1 << 20;
@@ -29,17 +42,32 @@ const SPARE: u64 = 1 << 20;
 pub(super) struct WriteMemory {
     used: AtomicU64,
     limit: AtomicU64,
+    /// The part of `used` that is in sorted blocks and filters, which give way to other uses.
+    elastic: AtomicU64,
+    /// The number of transactions that have a filter. They share half of the limit for these.
+    filters: AtomicU64,
+    exact_keys: AtomicU64,
 }
 
 impl WriteMemory {
     /// An account with this limit, in bytes.
     pub fn new(limit: u64) -> WriteMemory {
-        WriteMemory { used: AtomicU64::new(0), limit: AtomicU64::new(limit) }
+        let (used, elastic, filters) = Default::default();
+        WriteMemory { used, limit: limit.into(), elastic, filters, exact_keys: MAX_EXACT_KEYS.into() }
     }
 
     /// The bytes that all open transactions use.
     pub fn used(&self) -> u64 {
         self.used.load(Ordering::Relaxed)
+    }
+
+    /// The limit, in bytes.
+    pub fn capacity(&self) -> u64 {
+        self.limit.load(Ordering::Relaxed)
+    }
+
+    pub fn limit_exact_keys(&self, bytes: u64) {
+        self.exact_keys.store(bytes, Ordering::Relaxed);
     }
 
     /// Sets the limit for later writes.
@@ -52,15 +80,19 @@ impl WriteMemory {
 #[derive(Debug)]
 pub(super) struct Used {
     memory: Arc<WriteMemory>,
-    /// Bytes of single writes, and of sorted blocks in memory.
+    /// Bytes of single writes.
     buffered: u64,
-    sorted: u64,
+    sorted: Resident,
     /// Bytes that the ranges need for the keys of single writes, and of sorted blocks.
     intents: [u64; 2],
+    /// Whether the keys have outgrown the account, and no longer count.
+    reserves_spans: bool,
     /// Checksums of the locked keys, so that a row counts once however often it is locked.
     locked: BTreeSet<u32>,
-    /// The checksums of `locked`, ordered by the request that first locked each key.
-    lock_order: Vec<(u32, u32)>,
+    /// The checksums of `locked`, ordered by the request that first locked each key, with the lengths of the keys.
+    lock_order: Vec<(u32, u32, u32)>,
+    /// The sum of these lengths.
+    locked_bytes: u64,
     /// The limit that the last write exceeded.
     broke: Option<u64>,
 }
@@ -71,8 +103,10 @@ impl Used {
         Used {
             memory,
             buffered: 0,
-            sorted: 0,
+            sorted: Resident::default(),
             intents: [0; 2],
+            reserves_spans: false,
+            locked_bytes: 0,
             locked: BTreeSet::new(),
             lock_order: Vec::new(),
             broke: None,
@@ -92,19 +126,31 @@ impl Used {
         self.change(|used| used.intents[1] += bytes as u64 + count as u64 * INTENT);
     }
 
+    /// If the commit should reserve spans: the bytes of keys that it may still name one by one.
+    pub fn room_beside_spans(&self) -> Option<usize> {
+        let limit = self.memory.exact_keys.load(Ordering::Relaxed);
+        (self.reserves_spans || self.intents[0] + self.intents[1] > limit).then_some(limit.min(SPARE) as usize)
+    }
+
     /// Counts the keys that a request has locked.
     pub fn lock<'k>(&mut self, request: u32, keys: impl Iterator<Item = &'k [u8]>) {
         self.change(|used| {
-            let new = keys.map(crc32fast::hash).filter(|sum| used.locked.insert(*sum));
-            used.lock_order.extend(new.map(|sum| (request, sum)));
+            for key in keys {
+                let sum = crc32fast::hash(key);
+                if used.locked.insert(sum) {
+                    used.lock_order.push((request, sum, key.len() as u32));
+                    used.locked_bytes += key.len() as u64;
+                }
+            }
         });
     }
 
     /// Stops counting the keys that later requests have locked.
     pub fn unlock_after(&mut self, request: u32) {
         self.change(|used| {
-            while let Some((_, sum)) = used.lock_order.pop_if(|(locked_by, _)| *locked_by > request) {
+            while let Some((_, sum, length)) = used.lock_order.pop_if(|(locked_by, ..)| *locked_by > request) {
                 used.locked.remove(&sum);
+                used.locked_bytes -= u64::from(length);
             }
         });
         self.broke = None;
@@ -114,26 +160,63 @@ impl Used {
         self.locked.len()
     }
 
-    /// Notes that all writes are in sorted blocks now, with `resident` bytes of them in memory.
-    pub fn sorted(&mut self, resident: u64) {
-        self.change(|used| (used.buffered, used.sorted, used.intents) = (0, resident, [0, used.intents.iter().sum()]));
+    /// The bytes of the locked keys.
+    pub fn locked_bytes(&self) -> u64 {
+        self.locked_bytes
+    }
+
+    /// Notes that all writes are in sorted blocks now.
+    pub fn sorted(&mut self, resident: Resident) {
+        self.change(|used| {
+            used.buffered = 0;
+            used.intents = [0, used.intents.iter().sum()];
+            used.set_sorted(resident);
+        });
+    }
+
+    fn set_sorted(&mut self, after: Resident) {
+        let before = std::mem::replace(&mut self.sorted, after);
+        let elastic = (after.blocks + after.filter).wrapping_sub(before.blocks + before.filter);
+        let filters = u64::from(after.filter > 0).wrapping_sub(u64::from(before.filter > 0));
+        self.memory.elastic.fetch_add(elastic, Ordering::Relaxed);
+        self.memory.filters.fetch_add(filters, Ordering::Relaxed);
     }
 
     /// Notes an undo, given the numbers of single and sorted writes `before` it and `left` after it.
-    pub fn undo(&mut self, before: [u64; 2], left: [u64; 2], resident: u64) {
+    pub fn undo(&mut self, before: [u64; 2], left: [u64; 2], resident: Resident) {
         let part = |bytes: u64, place: usize| {
             let all = u128::from(bytes) * u128::from(left[place]);
             all.checked_div(u128::from(before[place])).unwrap_or_default() as u64
         };
         self.change(|used| {
-            (used.buffered, used.sorted) = (part(used.buffered, 0), resident);
+            used.buffered = part(used.buffered, 0);
+            used.set_sorted(resident);
             used.intents = [part(used.intents[0], 0), part(used.intents[1], 1)];
+            used.reserves_spans &= used.intents[0] + used.intents[1] > SPARE;
         });
         self.broke = None;
     }
 
     fn total(&self) -> u64 {
-        self.buffered + self.sorted + self.intents[0] + self.intents[1] + self.locked.len() as u64 * LOCK
+        self.buffered + self.sorted.blocks + self.sorted.filter + self.pinned()
+    }
+
+    /// The bytes that no flush frees.
+    fn pinned(&self) -> u64 {
+        let keys = if self.reserves_spans { 0 } else { self.intents[0] + self.intents[1] };
+        keys + self.sorted.summaries + self.locked.len() as u64 * LOCK
+    }
+
+    /// Whether the account would hold more than `bytes` after all flushes, with a fair part of it from this transaction.
+    fn pins_beyond(&self, bytes: u64) -> bool {
+        let elastic = self.memory.elastic.load(Ordering::Relaxed) + self.buffered;
+        self.pinned() > SPARE && self.memory.used().saturating_sub(elastic) > bytes
+    }
+
+    /// The transaction's share of the memory for filters.
+    fn filter_bytes(&self) -> usize {
+        let filters = self.memory.filters.load(Ordering::Relaxed) + u64::from(self.sorted.filter == 0);
+        (self.memory.capacity() / 2 / filters).min(MAX_FILTER) as usize
     }
 
     fn change(&mut self, change: impl FnOnce(&mut Used)) {
@@ -147,7 +230,7 @@ impl Used {
 
     /// Whether the writes in memory should go to disk.
     fn is_much(&self) -> bool {
-        self.sorted > MOST_SORTED || self.broke.is_some() && self.buffered + self.sorted > 0
+        self.sorted.blocks > MOST_SORTED || self.broke.is_some() && self.buffered + self.sorted.blocks > SPARE
     }
 }
 
@@ -158,32 +241,105 @@ impl Transaction {
     /// # Errors
     /// [`Error::OutOfMemory`], [`Error::DiskFull`]: the transaction is still open, and goes on once enough is undone.
     pub async fn make_room(&mut self) -> Result<()> {
-        let scratch = self.client.scratch().filter(|_| self.memory.is_much()).cloned();
-        if scratch.is_some() || self.memory.buffered > MOST_BUFFERED || self.overlay.spilled.crowded().is_some() {
-            Box::pin(self.spill_writes(scratch)).await?;
+        if self.memory.buffered > MOST_BUFFERED
+            || self.memory.sorted.blocks > 0 && self.has_due_runs()
+            || self.memory.broke.is_some()
+        {
+            return Box::pin(self.give_way()).await;
         }
-        if let Some(write) = self.overlay.spilled.write_ahead() {
-            let runtime = self.client.router().runtime().clone();
-            self.client.router().tasks().spawn(async move { runtime.blocking(write).await.unwrap_or_default() });
-        }
-        self.memory.broke.map_or(Ok(()), |limit| Err(Error::OutOfMemory { limit }))
+        Ok(())
     }
 
-    async fn spill_writes(&mut self, scratch: Option<Arc<Scratch>>) -> Result<()> {
-        self.overlay.spill();
-        self.memory.sorted(self.overlay.spilled.resident());
-        let spilled = self.overlay.spilled.clone();
-        let tidied = self.client.router().runtime().blocking(move || spilled.tidied(scratch.as_deref())).await;
-        self.overlay.spilled =
-            tidied.ok_or_else(|| Error::Stopped("sorting a transaction's writes panicked".into()))??;
-        self.memory.sorted(self.overlay.spilled.resident());
+    /// Leaves as much memory as it can to other transactions, if it has outgrown memory. Lookups of its writes become slower.
+    ///
+    /// # Errors
+    /// [`Error::DiskFull`].
+    #[crate::boxed]
+    pub async fn vacate(&mut self) -> Result<()> {
+        if let Some(scratch) = self.client.scratch().filter(|_| self.memory.sorted.filter > 0) {
+            self.overlay.spill();
+            self.overlay.spilled.begin_flush(self.client.router().runtime(), scratch, 0).await?;
+            self.overlay.spilled.finish_flush().await?;
+            self.count_sorted();
+        }
         Ok(())
+    }
+
+    /// Declares that the transaction will never commit, so that no leader needs memory for its keys.
+    pub fn only_stages(&mut self) {
+        self.memory.change(|used| used.reserves_spans = true);
+    }
+
+    /// Whether the constraints of further rows should lock. Otherwise only the commit checks them against other writers.
+    pub fn has_room_for_locks(&self) -> bool {
+        let bytes = self.memory.locked.len() as u64 * LOCK + 2 * self.memory.locked_bytes;
+        bytes < SPARE / 2 || bytes < self.memory.memory.capacity() / LOCK_SHARE
+    }
+
+    fn has_due_runs(&self) -> bool {
+        self.memory.is_much() || self.overlay.spilled.is_crowded() || self.can_flush_ahead()
+    }
+
+    fn can_flush_ahead(&self) -> bool {
+        self.overlay.spilled.can_flush_ahead((self.memory.memory.capacity() / 4).clamp(SPARE, MOST_SORTED / 2))
+    }
+
+    async fn give_way(&mut self) -> Result<()> {
+        let has_disk = self.client.scratch().is_some();
+        // Keys give way before the limit, so that they leave room for the locks of other transactions.
+        let has_many_keys = self.memory.broke.is_some_and(|limit| !has_disk || self.memory.pins_beyond(limit / 4 * 3));
+        if has_many_keys && self.large_writes && self.client.version().has(Feature::ReservedSpans) {
+            self.memory.change(|used| used.reserves_spans = true);
+        }
+        if self.memory.buffered > MOST_BUFFERED || self.overlay.spilled.is_crowded() || has_disk && self.has_due_runs()
+        {
+            self.spill_writes().await?;
+        }
+        match self.memory.broke {
+            Some(limit) if !has_disk || self.memory.pins_beyond(limit) => Err(Error::OutOfMemory { limit }),
+            _ => Ok(()),
+        }
+    }
+
+    async fn spill_writes(&mut self) -> Result<()> {
+        let runtime = self.client.router().runtime().clone();
+        if self.overlay.mark() > MOST_SPANS as u64 && self.memory.buffered > 0 {
+            self.reads.written_all(|key| self.overlay.has_in_journal(key), self.overlay.mark());
+        }
+        self.overlay.spill();
+        self.count_sorted();
+        if let Some(scratch) = self.client.scratch().cloned() {
+            self.await_flush_if_full().await?;
+            if self.memory.is_much() || self.can_flush_ahead() {
+                self.overlay.spilled.begin_flush(&runtime, &scratch, self.memory.filter_bytes()).await?;
+                self.count_sorted();
+                self.await_flush_if_full().await?;
+            }
+        }
+        self.overlay.spilled.merge(&runtime).await?;
+        self.count_sorted();
+        Ok(())
+    }
+
+    async fn await_flush_if_full(&mut self) -> Result<()> {
+        if self.memory.is_much() {
+            self.overlay.spilled.finish_flush().await?;
+            self.count_sorted();
+        }
+        Ok(())
+    }
+
+    pub(super) fn count_sorted(&mut self) {
+        self.memory.sorted(self.overlay.spilled.resident());
     }
 }
 
 impl Drop for Used {
     fn drop(&mut self) {
         self.memory.used.fetch_sub(self.total(), Ordering::Relaxed);
+        if self.sorted.blocks + self.sorted.filter > 0 {
+            self.set_sorted(Resident::default());
+        }
     }
 }
 
@@ -214,14 +370,14 @@ mod tests {
         assert_eq!((one.broke, two.broke), (None, Some(limit)), "small ones go on");
         one.write(0, much);
         assert_eq!(one.broke, Some(limit));
-        two.undo([2, 0], [1, 0], 0);
-        one.undo([2, 0], [1, 0], 0);
+        two.undo([2, 0], [1, 0], Resident::default());
+        one.undo([2, 0], [1, 0], Resident::default());
         one.write(0, much / 4);
         assert_eq!((one.broke, two.broke), (None, None));
-        one.sorted(0);
+        one.sorted(Resident::default());
         let intents = one.total();
         assert_eq!((one.buffered, intents), (0, 2 * INTENT));
-        one.undo([0, 2], [0, 1], 0);
+        one.undo([0, 2], [0, 1], Resident::default());
         assert_eq!(one.total(), INTENT);
         drop((one, two));
         assert_eq!(memory.used.load(Ordering::Relaxed), 0);

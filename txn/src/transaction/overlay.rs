@@ -106,6 +106,16 @@ impl Overlay {
             || !self.spilled.is_empty() && matches!(self.spilled.get(key, NEWEST), Ok(Some(_)))
     }
 
+    /// Whether `key` is among the newest writes, which are not sorted yet.
+    pub fn has_in_journal(&self, key: &[u8]) -> bool {
+        self.journal.get(key, NEWEST).is_some()
+    }
+
+    /// Whether a key of `span` may be written. Reads nothing from disk.
+    pub fn may_overlap(&self, span: &Span) -> bool {
+        self.spilled.may_overlap(span) || self.journal.range(span, NEWEST).next().is_some()
+    }
+
     /// Buffers a write; the base of an earlier write of the same key stays.
     pub fn write(&mut self, key: &[u8], value: Option<&[u8]>, base: Base) {
         self.journal.write(key, value, base);
@@ -297,7 +307,9 @@ mod tests {
     type Log = Vec<(u64, Vec<u8>)>;
 
     /// The overlay after these steps, and what it must show before each mark that is left and at the end.
-    fn run(steps: Vec<Step>) -> (Overlay, Vec<(u64, Model)>, Log) {
+    #[tokio::main(flavor = "current_thread", start_paused = true)]
+    async fn run(steps: Vec<Step>) -> (Overlay, Vec<(u64, Model)>, Log) {
+        let runtime = quorate_net::runtime::Runtime::seeded(1);
         let mut log = Log::new();
         let (mut overlay, mut model, mut marks) = (Overlay::default(), Model::new(), Vec::new());
         for (at, step) in steps.into_iter().enumerate() {
@@ -323,7 +335,11 @@ mod tests {
                 }
                 Step::Spill(to_disk) => {
                     overlay.spill();
-                    overlay.spilled = overlay.spilled.tidied(to_disk.then_some(&SCRATCH.1)).unwrap();
+                    overlay.spilled.merge(&runtime).await.unwrap();
+                    overlay.spilled.finish_flush().await.unwrap();
+                    if to_disk {
+                        overlay.spilled.begin_flush(&runtime, &SCRATCH.1, 64).await.unwrap();
+                    }
                 }
                 Step::Batch(writes) => {
                     let mut batch = WriteBatch::default();

@@ -114,6 +114,12 @@ impl ReadSet {
         }
     }
 
+    /// Like [`ReadSet::written`], for all points, before their writes go to disk.
+    pub fn written_all(&mut self, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
+        self.set_aside(0, is_written, mark);
+        self.latest = 0;
+    }
+
     fn set_aside(&mut self, from: usize, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
         let mut written: Vec<_> = self.points.extract_if(from.., |(key, _)| is_written(key)).collect();
         if !written.is_empty() {

@@ -6,82 +6,83 @@
 //!   undone    [2, 4)                                   so b is 2 again
 //!   seen       a=1      b=2     c=5      d=6
 //! ```
-//! An ascending load stays one run and is never copied. Runs of similar size are merged when there are many, so their number
-//! grows with the logarithm of the writes. Undoing notes positions only, which takes no disk and cannot fail.
+//! Undoing notes positions only, which takes no disk and cannot fail. The value of a key is the list of its [`Version`]s.
 //!
-//! Invariant: merging and writing to disk work on a copy, so a statement that is cancelled meanwhile loses nothing.
+//! A flush moves the runs in memory to disk (`runs.rs`), while the transaction goes on writing. From the first flush on, one
+//! filter of a fixed size has all keys, so that the check of a new unique key seldom reads the filters on disk.
+//!
+//! Invariant: merges and flushes work on a copy, so a statement that is cancelled meanwhile loses nothing.
 
-use super::batch::{WriteBatch, common_prefix};
+use super::batch::WriteBatch;
 use super::overlay::{NEWEST, WriteRef};
+use super::runs::{self, BLOCK_BYTES, MergeTarget, Run, Runs, ends_before};
 use crate::api::Base;
 use bytes::Bytes;
-use parking_lot::Mutex;
-use quorate_storage::scratch::{BlockFile, Scratch, StoredBlock};
-use quorate_storage::sorted::{Block, BlockBuilder, Blocks, Cursor, Disjoint, KeyBounds, directed};
+use quorate_net::runtime::Runtime;
+use quorate_storage::scratch::{KeyFilter, KeyHash, Scratch, SegmentFile};
+use quorate_storage::sorted::{Block, BlockBuilder, Cursor, KeyBounds};
 use quorate_storage::{Error, Span};
 use std::ops::Range;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use tokio::task::JoinHandle;
 
-/// Size at which a block is full: a lookup on disk reads a whole one.
-const BLOCK_BYTES: usize = 32 << 10;
-/// The number of keys from which a block ends before a wide gap, and the number of leading bytes by which that gap must
-/// be wider than the block.
-const KEYS_BEFORE_GAP: usize = 64;
-const GAP_BYTES: usize = 3;
 /// Maximum number of vacant spans; every lookup checks them.
 const MOST_VACANT: usize = 4;
-/// The number of runs of one tier that are merged, and the factor between the sizes of two tiers.
-const FAN_OUT: usize = 16;
-/// The number of blocks that are written ahead together.
-const WRITTEN_AHEAD: usize = 128;
-/// Runs of lower tiers are merged in memory, so their blocks would be written ahead in vain.
-const LASTING_TIER: u32 = 2;
 /// Stored instead of a value's length, for a deletion.
 const DELETED: u32 = u32::MAX;
 
-/// A block, with a summary that needs no read. The value of a key is the list of its [`Version`]s.
-#[derive(Debug)]
-struct Piece {
-    first: Vec<u8>,
-    last: Vec<u8>,
-    bytes: usize,
-    /// A lower bound of the positions in the block.
-    oldest: u64,
-    place: BlockLocation,
-}
-
-#[derive(Debug)]
-enum BlockLocation {
-    /// With its copy on disk, if that was written ahead.
-    Memory(Block, Mutex<Option<StoredBlock>>),
-    Disk(StoredBlock),
-}
-
-#[derive(Clone, Debug, Default)]
-struct Run {
-    pieces: Arc<Disjoint<Arc<Piece>>>,
-    bytes: usize,
-}
-
-/// The runs of a transaction. Cheap to clone.
-#[derive(Clone, Debug, Default)]
+/// The runs of a transaction.
+#[derive(Debug, Default)]
 pub(super) struct Spilled {
-    runs: Vec<Run>,
+    /// The runs since the last flush began.
+    runs: Runs,
+    disk: Option<Box<Disk>>,
     /// The undone positions, ascending and disjoint.
     undone: Vec<Range<u64>>,
     end: u64,
-    resident: usize,
-    file: Option<BlockFile>,
-    /// Blocks for the next [`Spilled::write_ahead`].
-    fresh: Vec<Weak<Piece>>,
     /// Spans without writes that follow the newest blocks. The next keys of an ascending load lie there.
     vacant: Vec<Span>,
+}
+
+/// The state of a transaction that has outgrown memory.
+#[derive(Debug)]
+struct Disk {
+    file: SegmentFile,
+    /// The runs that are on disk, or on their way there.
+    runs: Runs,
+    filter: KeyFilter,
+    flush: Option<Flush>,
+}
+
+/// A running flush, whose result replaces [`Disk::runs`]. Dropping it cancels the work.
+#[derive(Debug)]
+struct Flush {
+    task: JoinHandle<Option<Result<Runs, Error>>>,
+    _wanted: Arc<()>,
+}
+
+/// The memory of sorted writes, in bytes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Resident {
+    pub blocks: u64,
+    pub filter: u64,
+    /// The summaries of segments, which no flush frees.
+    pub summaries: u64,
 }
 
 impl Spilled {
     /// Whether it holds no writes.
     pub fn is_empty(&self) -> bool {
-        self.runs.is_empty()
+        self.end == 0 || self.all_runs().next().is_none()
+    }
+
+    fn all_runs(&self) -> impl Iterator<Item = &Run> {
+        self.runs.0.iter().chain(self.disk.as_ref().map_or(&[][..], |disk| &disk.runs.0))
+    }
+
+    /// Whether it may have a write in `span`. Reads nothing.
+    pub fn may_overlap(&self, span: &Span) -> bool {
+        self.all_runs().any(|run| !run.pieces.overlapping(span).is_empty())
     }
 
     /// The position after its last write.
@@ -94,14 +95,17 @@ impl Spilled {
         self.end - self.undone.iter().map(|undone| undone.end - undone.start).sum::<u64>()
     }
 
-    /// Bytes of the blocks in memory.
-    pub fn resident(&self) -> u64 {
-        self.resident as u64
+    pub fn resident(&self) -> Resident {
+        let blocks = self.runs.resident();
+        let Some(disk) = &self.disk else { return Resident { blocks, ..Resident::default() } };
+        let filter = disk.filter.bytes() as u64;
+        Resident { blocks: blocks + disk.runs.resident(), filter, summaries: disk.runs.summary_bytes() }
     }
 
-    /// First key and bytes of every block, ascending.
+    /// First key and bytes of every piece, ascending.
     pub fn sizes(&self) -> Vec<(&[u8], usize)> {
-        let mut sizes: Vec<_> = pieces(&self.runs).map(|piece| (piece.first_key(), piece.bytes)).collect();
+        let pieces = self.all_runs().flat_map(|run| run.pieces.iter());
+        let mut sizes: Vec<_> = pieces.map(|piece| (piece.first_key(), piece.bytes)).collect();
         sizes.sort_unstable();
         sizes
     }
@@ -130,11 +134,11 @@ impl Spilled {
                 && let Some(block) = builder.finish()
             {
                 count = 0;
-                let piece = Piece::new(&block, self.end, None);
-                if self.place(Arc::clone(&piece)).tier() >= LASTING_TIER && self.file.is_some() {
-                    self.fresh.push(Arc::downgrade(&piece));
-                }
+                self.runs.add_block(block, self.end);
             }
+        }
+        if let Some(disk) = &mut self.disk {
+            batch.keys().for_each(|key| disk.filter.insert(key));
         }
         self.end += batch.count() as u64;
         self.vacant = ends.into_iter().map(|key| self.vacancy_after(key)).filter(|it| it.start < it.end).collect();
@@ -143,99 +147,65 @@ impl Spilled {
     /// The span from after `key` to the next block; it is empty if a block covers its start.
     fn vacancy_after(&self, key: &[u8]) -> Span {
         let rest = Span { start: Span::point(key).end, ..Span::all() };
-        let next = self.runs.iter().filter_map(|run| Some(run.pieces.overlapping(&rest).first()?.first_key())).min();
+        let next = self.all_runs().filter_map(|run| Some(run.pieces.overlapping(&rest).first()?.first_key())).min();
         Span { end: next.map_or(rest.end, <[u8]>::to_vec), start: rest.start }
     }
 
-    /// Adds a block to a run, and returns that run.
-    fn place(&mut self, piece: Arc<Piece>) -> &Run {
-        self.resident += piece.resident();
-        let at = self.runs.iter().position(|run| run.pieces.has_room_for(&piece)).unwrap_or_else(|| {
-            self.runs.push(Run::default());
-            self.runs.len() - 1
-        });
-        self.runs[at].bytes += piece.bytes;
-        Arc::make_mut(&mut self.runs[at].pieces).insert(piece);
-        &self.runs[at]
+    /// Whether [`Spilled::merge`] is due.
+    pub fn is_crowded(&self) -> bool {
+        self.runs.crowded().is_some()
     }
 
-    /// Removes and returns the runs that `wanted` picks.
-    fn take(&mut self, wanted: impl Fn(&Run) -> bool) -> Vec<Run> {
-        let taken: Vec<Run> = self.runs.extract_if(.., |run| wanted(run)).collect();
-        self.resident -= pieces(&taken).map(|piece| piece.resident()).sum::<usize>();
-        taken
-    }
-
-    /// A tier whose runs should be merged.
-    pub fn crowded(&self) -> Option<u32> {
-        let tiers = (self.runs.len() >= FAN_OUT).then(|| self.runs.iter().map(Run::tier))?;
-        tiers.clone().find(|tier| tiers.clone().filter(|other| other == tier).count() >= FAN_OUT)
-    }
-
-    /// Returns a job for another thread, once a transaction that has outgrown memory has added enough blocks. The job
-    /// copies them to disk, where [`Spilled::tidied`] finds them. If a write fails here, `tidied` repeats it and
-    /// reports the error.
-    pub fn write_ahead(&mut self) -> Option<impl FnOnce() + use<>> {
-        let file = self.file.as_ref().filter(|_| self.fresh.len() >= WRITTEN_AHEAD)?.clone();
-        let fresh = std::mem::take(&mut self.fresh);
-        Some(move || {
-            for piece in fresh.iter().filter_map(Weak::upgrade) {
-                if let BlockLocation::Memory(block, copy) = &piece.place {
-                    let mut copy = copy.lock();
-                    *copy = copy.take().or_else(|| file.write(block).ok());
-                }
-            }
-        })
-    }
-
-    /// Returns the same writes with crowded tiers merged, and all on disk if there is a `scratch`. Blocks the thread.
-    pub fn tidied(mut self, scratch: Option<&Scratch>) -> Result<Spilled, Error> {
-        while let Some(tier) = self.crowded() {
-            self.merge(tier)?;
-        }
-        let Some(scratch) = scratch else { return Ok(self) };
-        let file = self.file.take().map_or_else(|| scratch.block_file(), Ok)?;
-        for piece in pieces(&self.take(|_| true)) {
-            self.place(match &piece.place {
-                BlockLocation::Memory(block, copy) => {
-                    let mut copy = copy.lock();
-                    *copy = Some(copy.take().map_or_else(|| file.write(block), Ok)?);
-                    Piece::new(block, piece.oldest, copy.clone())
-                }
-                BlockLocation::Disk(_) => Arc::clone(piece),
-            });
-        }
-        Ok(Spilled { file: Some(file), ..self })
-    }
-
-    fn merge(&mut self, tier: u32) -> Result<(), Error> {
-        let runs = self.take(|run| run.tier() == tier);
-        let oldest = pieces(&runs).map(|piece| piece.oldest).min().unwrap_or(0);
-        let file = self.file.clone().filter(|_| pieces(&runs).any(|piece| piece.resident() == 0));
-        let (mut builder, mut pairs, mut versions) =
-            (BlockBuilder::default(), merged(&runs, &Span::all(), false, NEWEST), Vec::new());
-        let mut goes_on = pairs.advance()?;
-        let (mut first, mut last, mut gaps) = (Vec::new(), Vec::new(), 0);
-        while goes_on {
-            pairs.key().clone_into(&mut last);
-            if builder.count() == 0 {
-                first.clone_from(&last);
-            }
-            versions.clear();
-            pairs.values().for_each(|more| versions.extend_from_slice(more));
-            builder.push(pairs.key(), &[&versions]);
-            goes_on = pairs.advance()?;
-            // Some keys have a wide gap after every few, and would get small blocks for good.
-            let is_at_gap = goes_on && gaps < MOST_VACANT && ends_before(&first, &last, builder.count(), pairs.key());
-            gaps += usize::from(is_at_gap);
-            if (builder.size() >= BLOCK_BYTES || !goes_on || is_at_gap)
-                && let Some(block) = builder.finish()
-            {
-                let stored = file.as_ref().map(|file| file.write(&block)).transpose()?;
-                self.place(Piece::new(&block, oldest, stored));
-            }
+    /// Merges runs in memory, if there are many.
+    pub async fn merge(&mut self, runtime: &Runtime) -> crate::error::Result<()> {
+        if self.is_crowded() {
+            let (runs, wanted) = (self.runs.clone(), Arc::new(()));
+            let target = MergeTarget { file: None, wanted: Arc::downgrade(&wanted) };
+            self.runs = outcome(runtime.blocking(move || runs.compacted(&target)).await)?;
         }
         Ok(())
+    }
+
+    /// Begins to move all runs to disk, after the end of the previous flush. The filter keeps at most `filter_bytes`.
+    pub async fn begin_flush(
+        &mut self,
+        runtime: &Runtime,
+        scratch: &Arc<Scratch>,
+        filter_bytes: usize,
+    ) -> crate::error::Result<()> {
+        self.finish_flush().await?;
+        let disk = match &mut self.disk {
+            Some(disk) => disk,
+            none => {
+                let (runs, scratch) = (self.runs.clone(), Arc::clone(scratch));
+                none.insert(outcome(runtime.blocking(move || Disk::create(&scratch, &runs, filter_bytes)).await)?)
+            }
+        };
+        disk.filter.shrink_to(filter_bytes);
+        disk.runs.0.append(&mut self.runs.0);
+        let (runs, wanted, pool) = (disk.runs.clone(), Arc::new(()), runtime.clone());
+        let target = MergeTarget { file: Some(disk.file.clone()), wanted: Arc::downgrade(&wanted) };
+        let task = runtime.spawn(async move { pool.blocking(move || runs.compacted(&target)).await });
+        disk.flush = Some(Flush { task, _wanted: wanted });
+        // A new task stays on this thread until the current one yields.
+        tokio::task::yield_now().await;
+        Ok(())
+    }
+
+    /// Waits for the running flush, if there is one. After an error, the next flush takes its runs too.
+    pub async fn finish_flush(&mut self) -> crate::error::Result<()> {
+        let Some(disk) = &mut self.disk else { return Ok(()) };
+        let Some(flush) = &mut disk.flush else { return Ok(()) };
+        let flushed = (&mut flush.task).await;
+        disk.flush = None;
+        disk.runs = outcome(flushed.ok().flatten())?;
+        Ok(())
+    }
+
+    /// Whether it has outgrown memory, and has more than `bytes` for a flush that can begin at once.
+    pub fn can_flush_ahead(&self, bytes: u64) -> bool {
+        let is_idle = |disk: &Disk| disk.flush.as_ref().is_none_or(|flush| flush.task.is_finished());
+        self.disk.as_deref().is_some_and(is_idle) && self.runs.resident() > bytes
     }
 
     /// Undoes the writes from position `mark` on.
@@ -245,8 +215,10 @@ impl Spilled {
             start = start.min(last.start);
         }
         self.undone.push(start..self.end);
-        for piece in pieces(&self.take(|_| true)).filter(|piece| piece.oldest < start) {
-            self.place(Arc::clone(piece));
+        self.runs.keep_before(start);
+        if let Some(disk) = &mut self.disk {
+            disk.flush = None;
+            disk.runs.keep_before(start);
         }
     }
 
@@ -271,18 +243,19 @@ impl Spilled {
         if self.vacant.iter().any(|span| span.contains(key)) {
             return Ok(lists);
         }
-        for piece in self.runs.iter().filter_map(|run| run.pieces.around(key)) {
-            if piece.oldest < before && !matches!(&piece.place, BlockLocation::Disk(stored) if !stored.may_have(key)) {
-                let block = piece.read()?;
-                lists.extend(block.find(key).map(|place| block.pair(place).1));
-            }
+        let hash = KeyHash::of(key);
+        if self.disk.as_ref().is_some_and(|disk| !disk.filter.may_have(hash)) {
+            return Ok(lists);
+        }
+        for piece in self.all_runs().filter_map(|run| run.pieces.around(key)).filter(|piece| piece.oldest < before) {
+            lists.extend(piece.get(key, hash)?);
         }
         Ok(lists)
     }
 
     /// The writes in `span` before a position.
     pub fn cursor(&self, span: &Span, reverse: bool, before: u64) -> SpilledCursor<'_> {
-        SpilledCursor { spilled: self, keys: merged(&self.runs, span, reverse, before), before }
+        SpilledCursor { spilled: self, keys: runs::cursor(self.all_runs(), span, reverse, before), before }
     }
 
     /// Combines the versions in `lists` that precede a position and are not undone: the newest one's value with the
@@ -343,58 +316,18 @@ impl SpilledCursor<'_> {
     }
 }
 
-/// Whether a block of `count` keys from `first` to `last` ends before `next`, because the gap is wide. A block that
-/// reached from one index into the next would be searched for every later key of an ascending load.
-fn ends_before(first: &[u8], last: &[u8], count: usize, next: &[u8]) -> bool {
-    count >= KEYS_BEFORE_GAP && common_prefix(last, next) + GAP_BYTES <= common_prefix(first, last)
-}
-
-fn pieces(runs: &[Run]) -> impl Iterator<Item = &Arc<Piece>> {
-    runs.iter().flat_map(|run| run.pieces.iter())
-}
-
-/// The keys of `span`, each with its versions of all runs. Blocks with no write before a position are left out.
-fn merged<'a>(runs: &'a [Run], span: &Span, reverse: bool, before: u64) -> Cursor<'a> {
-    let blocks = |pieces: &'a [Arc<Piece>]| -> Blocks<'a> {
-        Box::new(directed(pieces.iter(), reverse).filter(move |piece| piece.oldest < before).map(|piece| piece.read()))
-    };
-    let overlapping = runs.iter().map(|run| run.pieces.overlapping(span)).filter(|pieces| !pieces.is_empty());
-    Cursor::new(overlapping.map(blocks), span.clone(), reverse)
-}
-
-impl Run {
-    fn tier(&self) -> u32 {
-        (self.bytes / (2 * BLOCK_BYTES)).max(1).ilog(FAN_OUT)
+impl Disk {
+    /// An empty file, and a filter with the keys of `runs`.
+    fn create(scratch: &Scratch, runs: &Runs, filter_bytes: usize) -> Result<Box<Disk>, Error> {
+        let mut filter = KeyFilter::new(filter_bytes);
+        runs.blocks().flat_map(Block::keys).for_each(|key| filter.insert(key));
+        Ok(Box::new(Disk { file: scratch.segment_file()?, runs: Runs::default(), filter, flush: None }))
     }
 }
 
-impl Piece {
-    fn new(block: &Block, oldest: u64, stored: Option<StoredBlock>) -> Arc<Piece> {
-        let place = stored.map_or_else(|| BlockLocation::Memory(block.clone(), Mutex::default()), BlockLocation::Disk);
-        let (first, last) = (block.first_key().to_vec(), block.last_key().to_vec());
-        Arc::new(Piece { first, last, bytes: block.bytes().len(), oldest, place })
-    }
-
-    fn read(&self) -> Result<Block, Error> {
-        match &self.place {
-            BlockLocation::Memory(block, _) => Ok(block.clone()),
-            BlockLocation::Disk(stored) => stored.read(),
-        }
-    }
-
-    fn resident(&self) -> usize {
-        if matches!(self.place, BlockLocation::Memory(..)) { self.bytes } else { 0 }
-    }
-}
-
-impl KeyBounds for Piece {
-    fn first_key(&self) -> &[u8] {
-        &self.first
-    }
-
-    fn last_key(&self) -> &[u8] {
-        &self.last
-    }
+/// The result of work on another thread.
+fn outcome<T>(result: Option<Result<T, Error>>) -> crate::error::Result<T> {
+    Ok(result.ok_or_else(|| crate::Error::Stopped("sorting a transaction's writes panicked".into()))??)
 }
 
 /// One write of a key: position (8), limit of the base (8), length of the value (4), value.
@@ -432,8 +365,8 @@ impl<'a> Version<'a> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn an_ascending_load_is_not_searched_for_its_next_keys() {
+    #[tokio::test(start_paused = true)]
+    async fn an_ascending_load_is_not_searched_for_its_next_keys() {
         let (row, entry) =
             (|n: u32| [&[1; 4][..], &n.to_be_bytes()].concat(), |n: u32| [2, 2, 2, 2, n as u8, (n >> 8) as u8]);
         let mut spilled = Spilled::default();
@@ -444,7 +377,7 @@ mod tests {
                 batch.push(&entry(n), Some(b""));
             }
             spilled.add(&batch, |_| Base::Any);
-            spilled = spilled.tidied(None).unwrap();
+            spilled.merge(&Runtime::seeded(1)).await.unwrap();
             assert!(spilled.vacant.iter().any(|span| span.contains(&row(start + 100))), "{start}");
             for n in [0, start, start + 99, start + 100] {
                 let found = [&row(n)[..], &entry(n)].map(|key| spilled.get(key, NEWEST).unwrap().is_some());
@@ -453,28 +386,31 @@ mod tests {
         }
     }
 
-    #[test]
-    fn blocks_are_written_ahead_once_there_is_a_file() {
+    #[tokio::test(start_paused = true)]
+    async fn scattered_writes_are_found_during_and_after_flushes_and_leave_little_in_memory() {
         let place = tempfile::tempdir().unwrap();
-        let (scratch, mut spilled) = (Scratch::open(place.path().join("scratch")).unwrap(), Spilled::default());
-        let add = |spilled: &mut Spilled, round: u8| {
+        let scratch = Arc::new(Scratch::open(place.path().join("scratch")).unwrap());
+        let (mut spilled, runtime) = (Spilled::default(), Runtime::seeded(1));
+        let key = |n: u32| n.wrapping_mul(0x9e37_79b1).to_be_bytes();
+        for start in (0..10_000).step_by(500) {
             let mut batch = WriteBatch::default();
-            (0..200).for_each(|key| batch.push(&[round, key], Some(&[round ^ key; 90 << 10])));
+            (start..start + 500).for_each(|n| batch.push(&key(n), Some(&[n as u8; 500])));
             spilled.add(&batch, |_| Base::Any);
-            spilled.write_ahead()
-        };
-        assert!(add(&mut spilled, 0).is_none());
-        spilled = spilled.tidied(Some(&scratch)).unwrap();
-        let [early, _never, late] = [1, 2, 3].map(|round| add(&mut spilled, round).unwrap());
-        early();
-        let is_copied =
-            |piece: &&Arc<Piece>| matches!(&piece.place, BlockLocation::Memory(_, copy) if copy.lock().is_some());
-        assert!(pieces(&spilled.runs).filter(is_copied).map(|piece| piece.first[0]).eq([1; 200]));
-        spilled = spilled.tidied(Some(&scratch)).unwrap();
-        late();
-        assert_eq!(spilled.resident(), 0);
-        for (round, key) in (0..4).flat_map(|round| (0..200).map(move |key| (round, key))) {
-            assert_eq!(spilled.get(&[round, key], NEWEST).unwrap().flatten().unwrap()[0], round ^ key);
+            assert_eq!(spilled.can_flush_ahead(0), start > 0);
+            spilled.begin_flush(&runtime, &scratch, 20_000 - 2 * start as usize).await.unwrap();
+            for n in (0..10_000).step_by(97) {
+                let found = spilled.get(&key(n), NEWEST).unwrap().flatten();
+                assert_eq!(found.map(|value| value[0]), (n < start + 500).then_some(n as u8));
+            }
+        }
+        spilled.finish_flush().await.unwrap();
+        assert_eq!(spilled.all_runs().count(), 5);
+        assert!(matches!(spilled.resident(), Resident { blocks: 0, filter: ..1_000, summaries: 1..2_500 }));
+        let span = Span::new([0x31], [0xc7]);
+        for reverse in [false, true] {
+            let mut cursor = spilled.cursor(&span, reverse, NEWEST);
+            let seen = std::iter::from_fn(|| cursor.advance().unwrap().then_some(())).count();
+            assert_eq!(seen, (0..10_000).filter(|n| span.contains(&key(*n))).count());
         }
     }
 }

@@ -105,6 +105,10 @@ impl Node {
         let faults = ground.runtime.rng(SPILL_FAULTS).next_u64();
         let node = start::build(ground, Some(Net::Given(attach))).await?;
         node.gateway().memory.spill_to(SpillArea::new(None, SPILL_QUOTA).with_faults(faults));
+        // Simulated transactions have few keys, so half of the nodes reserve spans for any number.
+        if faults.is_multiple_of(2) {
+            node.gateway.client.limit_exact_keys(0);
+        }
         node.dial_through(Arc::new(Nowhere));
         Ok(node)
     }

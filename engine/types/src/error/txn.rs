@@ -39,7 +39,7 @@ impl From<TxnError> for Error {
                     "Open transactions of this node may take {limit} bytes of memory for what they write."
                 ))
                 .with_hint(
-                    "Write fewer rows in one transaction, build indexes CONCURRENTLY, or start the node with a larger \
+                    "Write or lock fewer rows in one transaction, or start the node with a larger \
                      --max-memory or --txn-memory.",
                 ),
             TxnError::DiskFull(_) => Error::new(SqlState::DISK_FULL, "the transaction writes too much")

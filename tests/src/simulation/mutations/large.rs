@@ -29,6 +29,36 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("a_new_leader_hides_aborted_rows_and_undoes_them"),
     },
     Mutation {
+        name: "span-holds-its-ends",
+        what: "a reserved span blocks only its first and its last key",
+        finder: Finder::Test("a_span_hides_its_rows_until_the_commit"),
+    },
+    Mutation {
+        name: "span-skipped",
+        what: "SKIP LOCKED reads the undecided rows of a reserved span",
+        finder: Finder::Test("a_span_hides_its_rows_until_the_commit"),
+    },
+    Mutation {
+        name: "span-undone-in-part",
+        what: "an abort undoes only the first rows of a reserved span",
+        finder: Finder::Test("a_new_leader_finds_the_aborted_rows_of_a_span"),
+    },
+    Mutation {
+        name: "span-admitted-by-first-key",
+        what: "a span is reserved over the intents and locks of others",
+        finder: Finder::Test("a_span_waits_for_intents_inside_it_and_yields_to_locks"),
+    },
+    Mutation {
+        name: "intents-in-span-unseen",
+        what: "reads pass the committed intents in a reserved span",
+        finder: Finder::Test("intents_in_a_span_are_read_and_resolved_without_being_listed"),
+    },
+    Mutation {
+        name: "span-reserved-twice",
+        what: "a part of a span replaces a late copy of the whole",
+        finder: Finder::Test("a_part_of_a_span_does_not_replace_the_whole"),
+    },
+    Mutation {
         name: "unfilled-recovered",
         what: "recovery commits an attempt whose rows are not all written",
         finder: Finder::Seed { workload: "large", seed: 16, within: Some(1_000) },

@@ -127,3 +127,8 @@ fn undo_frees_kept_value() {
 fn intent_value_unseen() {
     assert_noticed("intent-value-unseen", large_values::a_value_is_found_in_its_intent_and_afterwards);
 }
+
+#[test]
+fn span_reserved_twice() {
+    assert_noticed("span-reserved-twice", reserve::a_part_of_a_span_does_not_replace_the_whole);
+}

@@ -1,7 +1,7 @@
 //! Reserved keys, and rows that are written in place.
 
 use super::world::*;
-use crate::api::{Base, Prepare, RegisterState, Reply, Request};
+use crate::api::{Base, LockMode, LockWait, Prepare, Read, RegisterState, Reply, Request, ReservedSpan};
 use crate::participant::registers::latch_key;
 use crate::{TxnId, mvcc};
 use quorate_storage::range::NewVersions;
@@ -90,4 +90,111 @@ async fn one_row_over_a_newer_version_refuses_its_block() {
     let refused = world.ask(LEFT, fill(&txn, world.commit_id(), Base::NotAfter(TxnId(newest.0 - 1)))).await;
     assert_eq!(refused, Reply::WriteConflict { key: vec![0x22], newest });
     assert_eq!(stored(&world).await, [3, 0, 1]);
+}
+
+/// A transaction, and its reservation of the span of [`ROWS`].
+fn spanning(world: &World) -> (Prepare, Request) {
+    let txn = Prepare { writes: Vec::new(), ..prepare(world.begin(5), 0x20, "") };
+    let span = ReservedSpan { first: vec![0x20], last: vec![0x23], keys: 3 };
+    (txn.clone(), Request::ReserveSpan(txn, span))
+}
+
+/// Writes [`ROWS`] under a span, around a row that takes a whole step of the search for them. Returns their ID too.
+async fn filled_span(world: &World) -> (Prepare, TxnId) {
+    for (key, value) in [(0x20, "old"), (0x21, &"x".repeat(600 << 10)), (0x22, "old")] {
+        world.put(LEFT, key, value).await;
+    }
+    let (txn, reserve) = spanning(world);
+    for request in [reserve.clone(), reserve, Request::CanCommit(txn.clone())] {
+        assert!(matches!(world.ask(LEFT, request).await, Reply::Register(register) if !register.state.is_decided()));
+    }
+    let id = world.commit_id();
+    assert_eq!(world.ask(LEFT, fill(&txn, id, Base::Any)).await, Reply::Ok);
+    (txn, id)
+}
+
+fn locking_scan(world: &World, wait: LockWait) -> Request {
+    let reads = vec![Read::Scan { span: Span::new([0x22], [0x23]), limit: 0, reverse: false }];
+    Request::Read { meta: world.begin(7), reads, lock: Some((LockMode::Update, wait)), speculative: false }
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn a_span_hides_its_rows_until_the_commit() {
+    let world = World::new(1).await;
+    let (txn, commit_id) = filled_span(&world).await;
+    world.put(LEFT, 0x24, "beside").await;
+    let refused = world.ask(LEFT, locking_scan(&world, LockWait::NoWait)).await;
+    assert!(matches!(refused, Reply::LockNotAvailable { .. }), "{refused:?}");
+    let reader = world.start(LEFT, get(world.begin(6), 0x22)).await;
+    let skipper = world.start(LEFT, locking_scan(&world, LockWait::SkipLocked)).await;
+    world.pause(200).await;
+    assert!(!reader.is_finished() && !skipper.is_finished());
+    world.ask(LEFT, Request::DoCommit { record: record(&txn), commit_id }).await;
+    assert_eq!(reader.await.unwrap(), rows(None, None));
+    assert!(matches!(skipper.await.unwrap(), Reply::Rows { .. }));
+    shows(&world, ROWS.map(|(_, value)| value)).await;
+    assert_eq!(stored(&world).await, [4, 2, 0]);
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn a_new_leader_finds_the_aborted_rows_of_a_span() {
+    let world = World::new(3).await;
+    let (txn, _) = filled_span(&world).await;
+    let deposed = world.leader(LEFT).await.node;
+    world.cut.lock().insert(deposed);
+    world.ask(LEFT, Request::DoAbort { record: record(&txn) }).await;
+    assert_eq!(stored(&world).await, [3, 0, 0]);
+    shows(&world, [Some("old"), Some("old"), None]).await;
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn a_span_waits_for_intents_inside_it_and_yields_to_locks() {
+    let world = World::new(1).await;
+    world.put(LEFT, 0x22, "old").await;
+    let older = prepare(world.begin(1), 0x21, "older");
+    world.ask(LEFT, Request::CanCommit(older.clone())).await;
+    let reserving = world.start(LEFT, spanning(&world).1).await;
+    world.ask(LEFT, locking_scan(&world, LockWait::NoWait)).await;
+    assert!(!reserving.is_finished());
+    world.ask(LEFT, Request::DoAbort { record: record(&older) }).await;
+    assert_eq!(reserving.await.unwrap(), Reply::LockNotAvailable { key: vec![0x22] });
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn intents_in_a_span_are_read_and_resolved_without_being_listed() {
+    for (changes_leader, value) in [(false, None), (false, Some("new")), (true, Some("new"))] {
+        let world = World::new(3).await;
+        let (txn, reserve) = spanning(&world);
+        let with = |key| Prepare { writes: prepare(txn.meta, key, "new").writes, ..txn.clone() };
+        for request in [reserve, Request::Spill(with(0x22)), Request::CanCommit(with(0x23))] {
+            world.ask(LEFT, request).await;
+        }
+        let (record, commit_id) = (record(&txn), world.commit_id());
+        let first = world.leader(LEFT).await.node;
+        world.cut.lock().extend(changes_leader.then_some(first));
+        let (leader, latch) = (world.leader(LEFT).await, latch_key(&record));
+        assert_eq!(leader.state.lock().intents.get(&record).unwrap().keys.single().count(), 0);
+        let decision =
+            if value.is_some() { Request::DoCommit { record, commit_id } } else { Request::DoAbort { record } };
+        world.ask(LEFT, decision).await;
+        leader.hold_latch(&latch);
+        shows(&world, [None, value, value]).await;
+        assert_eq!(stored(&world).await, [0, 0, 3]);
+        leader.drop_latch(&latch);
+        assert_eq!(stored(&world).await, [2 * value.iter().len(), 0, 0]);
+        shows(&world, [None, value, value]).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn a_part_of_a_span_does_not_replace_the_whole() {
+    let world = World::new(3).await;
+    let (txn, whole) = spanning(&world);
+    let part = Request::ReserveSpan(txn, ReservedSpan { first: vec![0x20], last: vec![0x21], keys: 2 });
+    for request in [whole, part] {
+        assert!(matches!(world.ask(LEFT, request).await, Reply::Register(_)));
+    }
+    let deposed = world.leader(LEFT).await.node;
+    world.cut.lock().insert(deposed);
+    assert!(world.leader(LEFT).await.state.lock().intents.is_held(&[0x23]));
 }

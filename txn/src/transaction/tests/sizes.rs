@@ -193,3 +193,23 @@ pub(super) async fn wide_values_come_in_bounded_parts() {
     reader.put(key(0, "derived"), Vec::new());
     assert!(matches!(reader.commit().await, Err(Error::Retry(_))));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_span_leaves_out_the_locked_rows_that_it_does_not_write() {
+    let row = |number: u8| key(0, &format!("an index{number}"));
+    for (locked, commits) in [([1, 5], true), ([1, 4], false)] {
+        let world = World::new(7, 1).await;
+        world.clients[0].limit_exact_keys(0);
+        let (mut locker, mut load) = (world.begin().await, world.begin().await);
+        locker.get_many(locked.map(row).to_vec(), Some((LockMode::Update, LockWait::Wait))).await.unwrap();
+        [0, 2, 4, 6].into_iter().for_each(|number| load.put(row(number), vec![0; 300_000]));
+        assert_eq!(
+            load.commit().await.map(drop).map_err(|error| matches!(error, Error::Retry(_))),
+            if commits { Ok(()) } else { Err(true) }
+        );
+        locker.put(row(1), Vec::new());
+        locker.commit().await.unwrap();
+        let rows = names(&mut world.begin().await, Scan::all(Span::new([0x10], [0xff]))).await;
+        assert_eq!(rows.len(), if commits { 5 } else { 1 });
+    }
+}
