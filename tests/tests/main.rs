@@ -5,6 +5,7 @@
 mod bank;
 mod differ;
 mod distance;
+mod loads;
 mod released;
 mod sessions;
 mod simulated;

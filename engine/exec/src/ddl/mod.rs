@@ -11,7 +11,7 @@
 //!   core         writer.rs (descriptors), apart.rs (steps in separate transactions)
 //!   stored SQL   definition.rs, resolve.rs
 //!   tables       create.rs, alter.rs, constraint.rs, key_change.rs, truncate.rs, refresh.rs, temporary.rs, partition/
-//!   rows         build.rs, online.rs, closing.rs, lull.rs
+//!   rows         build.rs, bulk.rs, online.rs, closing.rs, lull.rs
 //!   any object   name.rs, drop.rs, owner.rs
 //!   other kinds  object.rs, schema_elements.rs, routine.rs, user_type.rs, publication.rs
 //!   access       role.rs, password.rs, grant.rs, policy.rs
@@ -28,6 +28,7 @@
 mod alter;
 mod apart;
 pub(crate) mod build;
+pub(crate) mod bulk;
 mod closing;
 mod constraint;
 mod create;

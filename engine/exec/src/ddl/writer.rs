@@ -15,7 +15,7 @@ use quorate_planner::catalog::{
 };
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
-use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait, RetryReason, TxnId};
+use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait, RetryReason};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use quorate_types::row::TableKey;
@@ -35,8 +35,6 @@ pub struct Writer<'w, 'a> {
     pub in_block: bool,
     /// The owner of new objects, if that is not the current role.
     pub owner: Option<RoleId>,
-    /// An ID at which nothing was stored yet under the object ids that this writer allocates.
-    pub began: TxnId,
     /// The temporary schema, if this statement has made it.
     pub temporary: Option<SchemaId>,
     /// Whether tables are stored without their lists (see [`Links`]). It is decided once, since both ends must agree.
@@ -58,7 +56,6 @@ pub struct Writer<'w, 'a> {
 impl<'w, 'a> Writer<'w, 'a> {
     /// A writer that has changed nothing.
     pub fn new(context: &'w mut Context<'a>, view: Arc<CatalogView>, in_block: bool) -> Writer<'w, 'a> {
-        let began = context.txn.read_id();
         let derives_lists = context.client.version().has(Feature::DerivedLinks);
         Writer {
             derives_lists,
@@ -66,7 +63,6 @@ impl<'w, 'a> Writer<'w, 'a> {
             view,
             in_block,
             owner: None,
-            began,
             temporary: None,
             has_waited: false,
             only_validates: false,
