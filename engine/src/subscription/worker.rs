@@ -18,6 +18,7 @@ use quorate_exec::records::reading;
 use quorate_exec::retry;
 use quorate_exec::subscription::{Activity, Failure, Member, Position, Subscription};
 use quorate_net::Backoff;
+use quorate_net::runtime::Instant;
 use quorate_pgclient::replication::Lsn;
 use quorate_planner::catalog::{CatalogView, DatabaseId, Role};
 use quorate_storage::mutation::planted;
@@ -36,6 +37,31 @@ pub(super) const SILENCE: Duration = Duration::from_secs(60);
 const DOUBLINGS: u32 = 8;
 /// The pause between two looks at whether the node is still in use.
 const IN_USE: Duration = Duration::from_secs(1);
+
+/// A lack of memory or disk may be caused by other work. It stops the subscription once it has ended this many attempts
+/// without progress, over at least this time: for a first copy, and for the stream.
+const MAX_SHORTAGES: u32 = 3;
+const COPY_SHORTAGE_TIMEOUT: Duration = Duration::from_secs(30);
+const STREAM_SHORTAGE_TIMEOUT: Duration = Duration::from_mins(15);
+
+/// The attempts since the last progress that have lacked memory or disk.
+#[derive(Default)]
+struct Shortages {
+    count: u32,
+    first: Option<Instant>,
+}
+
+impl Shortages {
+    /// Notes the error of an attempt. Returns whether its work should be taken as too large for the node.
+    fn note(&mut self, error: &Error, now: Instant, is_copying: bool) -> bool {
+        if !error.is(SqlState::OUT_OF_MEMORY) && !error.is(SqlState::DISK_FULL) {
+            return false;
+        }
+        self.count += 1;
+        let timeout = if is_copying { COPY_SHORTAGE_TIMEOUT } else { STREAM_SHORTAGE_TIMEOUT };
+        now - *self.first.get_or_insert(now) >= timeout && self.count >= MAX_SHORTAGES
+    }
+}
 
 /// Runs the job until the subscription stops, the job is no longer ours, or the node has gone.
 #[crate::boxed]
@@ -73,6 +99,7 @@ async fn lost(job: &Job) -> Option<Error> {
 
 async fn keep_trying(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &SubscriptionWork) {
     let (mut pauses, mut silences, mut since, progressed) = (PAUSES, 0, 0, AtomicBool::new(true));
+    let mut shortages = Shortages::default();
     while let Some(gateway) = gateway.upgrade() {
         let (holder, patience) = (jobs.holders.clone(), SILENCE * 2u32.pow(silences));
         let weak = Arc::downgrade(&gateway);
@@ -82,18 +109,24 @@ async fn keep_trying(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &Sub
             Err(error) = attempt(gateway, job, work, patience, &progressed) => Some(error),
         };
         drop(holder);
-        job.show(|activity| (activity.session, activity.copying, activity.lag) = (None, None, None));
+        let mut was_copying = false;
+        job.show(|activity| {
+            was_copying = activity.copying.take().is_some();
+            (activity.session, activity.lag) = (None, None);
+        });
         let Some(error) = outcome else {
             job.runtime.sleep(2 * IN_USE).await;
             continue;
         };
-        if Tenure::is_over(&error) && lost(job).await.is_some() || !may_pass(&error) && stop(job, work, &error).await {
+        if progressed.swap(false, Ordering::Relaxed) {
+            (pauses, silences, since) = (PAUSES, 0, job.runtime.wall());
+            shortages = Shortages::default();
+        }
+        let needs_repair = !may_pass(&error) || shortages.note(&error, job.runtime.now(), was_copying);
+        if Tenure::is_over(&error) && lost(job).await.is_some() || needs_repair && stop(job, work, &error).await {
             return;
         }
         let is_silent = error.is(SqlState::SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION);
-        if progressed.swap(false, Ordering::Relaxed) {
-            (pauses, silences, since) = (PAUSES, 0, job.runtime.wall());
-        }
         let trouble = Failure::new(&error, since);
         job.attempted(Some(Error::new(SqlState::WARNING, trouble.headline())));
         job.show(|activity| activity.trouble = Some(trouble));

@@ -1,4 +1,4 @@
-//! Subscriptions whose node is cut off while it commits.
+//! Subscriptions whose node is cut off while it commits, or has too little memory.
 
 use super::{Session, scene};
 use quorate_bench::target::Target;
@@ -62,4 +62,28 @@ fn a_subscription_applies_a_commit_of_unknown_outcome_once() {
     };
     assert_eq!(copies("subscription-retries-unknown", true), [2, 2]);
     assert_eq!([copies("", true), copies("", false)], [[1, 1], [0, 1]]);
+}
+
+#[test]
+fn a_first_copy_that_keeps_lacking_memory_stops_until_it_is_enabled() {
+    scene("", async |world, mut source, _| {
+        source.run("CREATE DATABASE copy").await;
+        source.run("CREATE PUBLICATION p FOR TABLE t").await;
+        let mut copy = Session(Nodes::new(world.clone()).connect_to(0, "copy").await.unwrap());
+        let greedy = "CREATE TABLE t (id INT PRIMARY KEY, n INT);
+            CREATE FUNCTION greedy() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE out_of_memory; END';
+            CREATE TRIGGER greedy AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION greedy();
+            ALTER TABLE t ENABLE ALWAYS TRIGGER greedy";
+        copy.run(greedy).await;
+        copy.run("CREATE SUBSCRIPTION s CONNECTION 'host=n3 user=root dbname=postgres' PUBLICATION p").await;
+        let stopped = "SELECT count(*) FROM quorate.subscriptions WHERE state = 'stopped' AND sqlstate = '53200'";
+        for expected in [0, 1] {
+            sleep(Duration::from_secs(21)).await;
+            assert_eq!(copy.number(stopped).await, expected);
+        }
+        copy.run("DROP TRIGGER greedy ON t").await;
+        copy.run("ALTER SUBSCRIPTION s ENABLE").await;
+        sleep(Duration::from_secs(3)).await;
+        assert_eq!(copy.number("SELECT count(*) FROM t").await, 1);
+    });
 }

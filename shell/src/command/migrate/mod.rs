@@ -15,6 +15,7 @@
 //! Invariant: after the release, the command writes no sequence and applies no row at the target.
 //! Invariant: no password is shown, or passed to a program as an argument.
 
+mod capacity;
 mod checks;
 mod compare;
 mod dump;

@@ -10,7 +10,7 @@ use super::sql::{PUBLISHABLE, RELATIONS, number, some};
 use super::stop::{Stop, is_passing};
 use super::target::Target;
 use super::trial::{self, Accepted, Stage};
-use super::{checks, left_out};
+use super::{capacity, checks, left_out};
 use crate::render::quoted;
 use crate::repl::literal;
 use indicatif::HumanBytes;
@@ -67,6 +67,7 @@ impl Plan {
         if checks::tables(source, &tables, &mut report).await? {
             checks::large_rows(source, &tables, &mut report).await?;
         }
+        capacity::check(source, target, &tables, &mut report).await?;
         let sql = format!("SELECT sum(pg_table_size(c.oid)) FROM {RELATIONS} AND {PUBLISHABLE}");
         let [bytes] = source.session.row(&sql).await?;
         let size = HumanBytes(number(&bytes));
