@@ -249,6 +249,7 @@ async fn add_column(
             let (key, value) = after.row_pair(&row);
             let value = crate::dml::detached(writer.context.client, &key, &value)?.unwrap_or(value);
             writer.context.txn.put(key, value);
+            writer.context.txn.make_room().await?;
         }
     }
     if let Some((state, sequence)) = numbers {
