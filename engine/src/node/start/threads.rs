@@ -25,8 +25,8 @@ pub(crate) fn spawn(node: u64, role: &str, run: impl FnOnce() + Send + 'static) 
     })
 }
 
-/// Starts a named thread of node `node` for long work. While the CPUs are busy it gets a smaller share than statements
-/// do; if it falls behind, writers wait for it, which frees the CPUs for it.
+/// Starts a named thread of node `node` for long work that statements do not wait for. While the CPUs are busy it gets a
+/// smaller share than they do.
 pub(crate) fn spawn_patient(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
     spawn_named(node, role, || {
         schedule(None, PATIENT_NICENESS);
@@ -34,9 +34,10 @@ pub(crate) fn spawn_patient(node: u64, role: &str, run: impl FnOnce() + Send + '
     })
 }
 
-/// The name shows in debuggers and panics.
+/// Starts a thread with the usual slice and share, as flushes and compactions need. Writers wait for them, and a smaller share
+/// would go to other programs; without privileges it could never be raised again.
 #[expect(clippy::disallowed_methods, reason = "this module is where threads are made")]
-fn spawn_named(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
+pub(crate) fn spawn_named(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
     std::thread::Builder::new().name(format!("n{node}-{role}")).spawn(run)
 }
 
