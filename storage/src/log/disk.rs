@@ -43,6 +43,10 @@ const GRANTED_KEY: &[u8] = b"granted";
 /// Most bytes of entries that one read returns, whatever the caller allows.
 const MAX_READ_BYTES: u64 = 1 << 30;
 
+/// The memory of a removed group. The purge that moves its removal gives it an empty index again, which raft-engine keeps
+/// until it is closed.
+pub(super) const REMOVED_GROUP_BYTES: u64 = 1_750;
+
 /// How much disk and memory a [`DiskLog`] may use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogSettings {
@@ -178,6 +182,18 @@ impl DiskLog {
         Ok(())
     }
 
+    fn has_content(&self, group: u64) -> bool {
+        self.engine.last_index(group).is_some() || self.engine.get(group, HARD_STATE_KEY).is_some()
+    }
+
+    /// Counts the memory of removed groups against that of the recent entries.
+    fn charge_removed_groups(&self) {
+        let removed =
+            self.engine.raft_groups().into_iter().filter(|group| *group != STORE_GROUP && !self.has_content(*group));
+        let bytes = removed.count() as u64 * REMOVED_GROUP_BYTES;
+        self.recent.lock().tail.reserve(bytes);
+    }
+
     /// A file that cannot be deleted only takes space, and the next start tries again.
     fn delete_orphans(&self) {
         let orphans = std::mem::take(&mut *self.orphans.lock());
@@ -266,9 +282,7 @@ impl LogStore for DiskLog {
 
     fn groups(&self) -> Result<Vec<RangeId>, Error> {
         let mut groups = self.engine.raft_groups();
-        groups.retain(|&group| {
-            self.engine.last_index(group).is_some() || self.engine.get(group, HARD_STATE_KEY).is_some()
-        });
+        groups.retain(|&group| self.has_content(group));
         groups.sort_unstable();
         Ok(groups.into_iter().map(RangeId).collect())
     }
@@ -281,7 +295,11 @@ impl LogStore for DiskLog {
             if nothing_waits { Ok(()) } else { self.write(LogBatch::default()) }
         })?;
         let mut rewritten = self.rewritten.lock();
+        let oldest = self.engine.file_span(LogQueue::Append).0;
         let purged = self.cache.reading(|| self.engine.purge_expired_files());
+        if self.engine.file_span(LogQueue::Append).0 > oldest {
+            self.charge_removed_groups();
+        }
         let pinned = purged.map_err(|error| map_error(error, &self.path)).and_then(|pinned| {
             let newest = self.engine.file_span(LogQueue::Rewrite).1;
             *rewritten = Rewritten::advance(&self.path, newest, *rewritten)?;

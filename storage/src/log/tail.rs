@@ -22,17 +22,25 @@ pub struct Tail {
     order: VecDeque<(RangeId, u64, u64)>,
     bytes: u64,
     limit: u64,
+    /// Other memory of the log, which displaces entries from up to three quarters of the limit.
+    reserved: u64,
 }
 
 impl Tail {
     /// An empty tail that holds at most `limit` bytes.
     pub fn new(limit: u64) -> Tail {
-        Tail { groups: BTreeMap::new(), order: VecDeque::new(), bytes: 0, limit }
+        Tail { groups: BTreeMap::new(), order: VecDeque::new(), bytes: 0, limit, reserved: 0 }
     }
 
     /// The bytes that are counted against the limit.
     pub fn bytes(&self) -> u64 {
-        self.bytes
+        self.bytes + self.reserved
+    }
+
+    /// Sets the other memory that counts against the limit.
+    pub fn reserve(&mut self, bytes: u64) {
+        self.reserved = bytes;
+        self.evict();
     }
 
     /// The entries held of `range`: ascending and gapless.
@@ -81,7 +89,7 @@ impl Tail {
     }
 
     fn evict(&mut self) {
-        while self.bytes > self.limit {
+        while self.bytes > self.limit.saturating_sub(self.reserved).max(self.limit / 4) {
             let Some((range, index, bytes)) = self.order.pop_front() else {
                 return;
             };

@@ -155,3 +155,21 @@ fn copy(from: &Path, to: &Path) {
         fs::copy(file.path(), to.join(file.file_name())).unwrap();
     }
 }
+
+#[test]
+fn removed_groups_count_against_the_memory_of_the_log() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = DiskLog::open(dir.path(), &LogSettings { tail_bytes: 300_000, ..settings() }).unwrap();
+    let groups = || (100..200).map(RangeId);
+    write(&log, groups().map(|range| append(range, 1, 1, 1)).collect());
+    write(
+        &log,
+        groups().map(|range| GroupAppend { reset: true, hard_state: None, ..append(range, 1, 1, 0) }).collect(),
+    );
+    fill(&log, 1, 30, 20_000);
+    log.purge().unwrap();
+    assert!(log.memory() <= 300_000);
+    // This entry fits only without them, and evicts all others.
+    fill(&log, 31, 1, 200_000);
+    assert_eq!(log.memory(), 100 * crate::log::disk::REMOVED_GROUP_BYTES);
+}
