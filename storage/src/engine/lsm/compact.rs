@@ -1,12 +1,17 @@
 //! Merges tables: the newest version of each key remains, and a deletion is dropped once no lower level may hold its
 //! key.
 //!
+//! An input is not rewritten if no other input has a key within its bounds; it only changes its level. So the flushes of a load
+//! are written once, and so are cold tables between two hot spots.
+//!
 //! The result replaces its inputs in one edit. If a part of them was discarded meanwhile, the result would bring it
 //! back, so it is thrown away and the next choice starts from the remaining tables.
 
 use super::choose::{Merge, choose};
+use super::cursor::Entry;
 use super::inventory::Edit;
 use super::table::{Series, table_error};
+use super::table_cursor::TableCursor;
 use super::version::{Placed, Version};
 use super::{LsmEngine, NewTable};
 use crate::Error;
@@ -15,6 +20,13 @@ use lsm_tree::merge::Merger;
 use std::sync::Arc;
 
 type Entries = Box<dyn Iterator<Item = lsm_tree::Result<InternalValue>>>;
+
+/// A table of less than [`super::Sizes::small`] divided by this is always rewritten, so that tiny ones do not pile up.
+const TINY: u64 = 4;
+/// So is one of less than the bytes of the engine divided by this, unless it is half full: each edit lists all tables.
+const MANY_TABLES: u64 = 4_000;
+/// A table with fewer values than this for each deletion is always rewritten: only that drops deletions.
+const MIN_VALUES_PER_DELETION: u64 = 8;
 
 impl LsmEngine {
     /// Does the most urgent merge; `false` if none is due.
@@ -39,16 +51,19 @@ impl LsmEngine {
     }
 
     fn replace(&self, merge: &Merge, version: &Version) -> Result<(), Error> {
-        // A smaller table is rewritten with its neighbours, so that small ones do not pile up.
-        if let [only] = merge.inputs.as_slice()
-            && only.record.bytes >= self.sizes.small
-            && only.record.gone.is_empty()
-        {
-            let edit = Edit { moved: vec![(only.table.id, merge.to as u8)], ..Edit::default() };
-            return self.install(&merge.inputs, edit, Vec::new(), |_| {}).map(|_| ());
-        }
-        let Some(new) = self.merge(merge, version)? else { return Ok(()) };
-        let mut edit = Edit { removed: merge.inputs.iter().map(|input| input.table.id).collect(), ..Edit::default() };
+        let (intact, inputs): (Vec<Placed>, Vec<Placed>) =
+            merge.inputs.iter().cloned().partition(|input| self.stays_intact(input, merge, version));
+        let mut fences = merge.fences.clone();
+        fences.extend(intact.iter().map(|input| input.record.smallest.clone()));
+        fences.sort_unstable();
+        let rewritten = Merge { inputs, fences, ..*merge };
+        let Some(new) = self.merge(&rewritten, version)? else { return Ok(()) };
+        let moved = intact.iter().filter(|input| usize::from(input.record.level) != merge.to);
+        let mut edit = Edit {
+            removed: rewritten.inputs.iter().map(|input| input.table.id).collect(),
+            moved: moved.map(|input| (input.table.id, merge.to as u8)).collect(),
+            ..Edit::default()
+        };
         let mut tables = Vec::with_capacity(new.len());
         for NewTable { table, mut record } in new {
             record.level = merge.to as u8;
@@ -56,6 +71,24 @@ impl LsmEngine {
             tables.push(table);
         }
         self.install(&merge.inputs, edit, tables, |_| {}).map(|_| ())
+    }
+
+    /// Whether an input can be part of the result as it is.
+    fn stays_intact(&self, input: &Placed, merge: &Merge, version: &Version) -> bool {
+        let min_bytes = (version.bytes() / MANY_TABLES).min(self.sizes.table / 2).max(self.sizes.small / TINY);
+        let Placed { table, record } = input;
+        let has_garbage = !record.gone.is_empty() || table.deletions() > table.values() / MIN_VALUES_PER_DELETION;
+        if merge.to == 0 || has_garbage || record.bytes < min_bytes {
+            return false;
+        }
+        let bounds = record.bounds();
+        let mut others =
+            merge.inputs.iter().filter(|other| other.table.id != table.id && other.record.overlaps(&bounds));
+        others.all(|other| {
+            let mut within = TableCursor::new(vec![(other.table.clone(), bounds.clone())]);
+            // After an error both are merged, and the merge handles it.
+            matches!(within.advance(&mut Entry::default()), Ok(false))
+        })
     }
 
     /// The merged tables; `None` if the engine is closed meanwhile, or an input turns out to be damaged.

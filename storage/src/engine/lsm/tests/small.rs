@@ -298,3 +298,33 @@ fn scans_begin_and_end_anywhere_in_blocks_and_in_parts_of_the_index() {
         }
     }
 }
+
+#[test]
+fn the_flushes_of_a_load_are_not_rewritten_beside_other_writes() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut engine = open(&dir.path().join("state")).unwrap();
+    engine.sizes.small = 16 << 10;
+    let flush = |keys: Vec<u32>| {
+        engine.write(keys.into_iter().map(|key| put(Keyspace::Data, key, &key.to_le_bytes())).collect()).unwrap();
+        engine.persist().unwrap();
+    };
+    let tables = || engine.layers().tables.all().map(|placed| placed.table.id).collect::<Vec<u64>>();
+    flush(vec![0, 4_500, 100_000]);
+    (0..4).for_each(|part| flush((1 + part * 2_000..1 + (part + 1) * 2_000).collect()));
+    assert_eq!(tables(), [5, 4, 3, 2, 1]);
+    while engine.compact().unwrap() {}
+    assert_eq!(tables(), [6, 2, 3, 7, 5, 8], "only table 4 has a key of table 1 within its bounds");
+    assert_eq!(engine.scan(Keyspace::Data, &all()).count(), 8_002);
+}
+
+/// At this rate, 120 million keys take 6 MB.
+#[test]
+fn beyond_their_budget_filters_and_indexes_take_a_byte_for_twenty_keys() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine =
+        LsmEngine::open(&dir.path().join("state"), &EngineSettings { cache_bytes: 0, ..EngineSettings::default() })
+            .unwrap();
+    let put = |row: u32| Op::Put { keyspace: Keyspace::Data, key: row.to_be_bytes().repeat(8), value: vec![7; 40] };
+    engine.ingest(&mut std::iter::once(Ok((0..100_000).map(put).collect()))).unwrap();
+    assert!((1_000..5_000).contains(&engine.tables.resident()), "{} bytes", engine.tables.resident());
+}
