@@ -14,7 +14,7 @@
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
 //!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
 //!                                   CheckedTopN
-//!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, MovedTombstones, LargeValues
+//!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -113,8 +113,6 @@ pub enum Feature {
     ReservedSpans,
     /// Reads by key whose reply stops at a limit of bytes.
     BoundedGets,
-    /// Tombstones that leave the newest versions for the history before the retention ends.
-    MovedTombstones,
     /// Large values that are stored apart from their row.
     LargeValues,
 }
@@ -157,7 +155,6 @@ impl Feature {
             | Feature::DefaultIsolation
             | Feature::ReservedSpans
             | Feature::BoundedGets
-            | Feature::MovedTombstones
             | Feature::LargeValues => 6,
         }
     }

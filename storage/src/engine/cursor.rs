@@ -2,7 +2,7 @@
 //! no reference count. Scans of many short spans share one cursor, so that a span costs no search from the top.
 
 use super::{Engine, Pair, Pairs};
-use crate::{Error, Keyspace, Span};
+use crate::{Error, Span};
 
 /// The pairs of a span, ascending, as of the moment when the cursor was opened.
 pub trait PairCursor: Send {
@@ -25,13 +25,13 @@ pub trait SpanCursor: Iterator<Item = Result<Pair, Error>> {
 /// The cursor of an engine that opens a scan for each span.
 pub(super) struct Rescanning<'a, E: ?Sized> {
     pub(super) engine: &'a E,
-    pub(super) keyspace: Keyspace,
+    pub(super) needed_from: u64,
     pub(super) pairs: Option<Pairs<'a>>,
 }
 
 impl<E: Engine + ?Sized> SpanCursor for Rescanning<'_, E> {
     fn seek(&mut self, span: &Span) -> Result<(), Error> {
-        self.pairs = Some(self.engine.scan(self.keyspace, span));
+        self.pairs = Some(self.engine.scan_live(span, false, self.needed_from));
         Ok(())
     }
 }

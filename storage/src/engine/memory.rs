@@ -10,6 +10,7 @@
 //!
 //! Invariant: without crash tracking, memory is bounded by the live data and the open views.
 
+use super::dead_spans::{DeadSpans, Editor, Entries, Host, Skipper};
 use super::rot::Rot;
 use super::{Damage, Engine, EngineView, Op, Pair, Pairs, discard_by_keys};
 use crate::{Error, Keyspace, Span};
@@ -29,6 +30,9 @@ const PAIR_SLACK: u64 = 96;
 const FIRST_STEP: usize = 8;
 /// Pairs that one step of a scan takes at most.
 const MAX_STEP: usize = 256;
+/// The entries of the shortest dead span. A seek is cheap here, and the small tables of simulations should have spans too.
+const MIN_DEAD_ENTRIES: u64 = 2;
+const MAX_DEAD_SPAN_BYTES: u64 = 8 << 20;
 
 /// The maps of all keyspaces at one moment.
 #[derive(Clone, Debug, Default)]
@@ -86,10 +90,18 @@ struct State {
 }
 
 /// An [`Engine`] in memory.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct MemoryEngine {
     /// Guards the current maps. Held for one lookup, one clone of a root, or the application of one batch.
     state: RwLock<State>,
+    dead_spans: DeadSpans,
+}
+
+impl Default for MemoryEngine {
+    fn default() -> MemoryEngine {
+        let dead_spans = DeadSpans::new(MIN_DEAD_ENTRIES, MAX_DEAD_SPAN_BYTES, Vec::new());
+        MemoryEngine { state: RwLock::default(), dead_spans }
+    }
 }
 
 impl MemoryEngine {
@@ -116,7 +128,8 @@ impl MemoryEngine {
 
     fn holding(maps: Maps, rot: Rot) -> MemoryEngine {
         let track = CrashTrack { persisted: maps.clone(), ..CrashTrack::default() };
-        MemoryEngine { state: RwLock::new(State { now: maps, track: Some(track), is_coarse: false, rot }) }
+        let state = RwLock::new(State { now: maps, track: Some(track), is_coarse: false, rot });
+        MemoryEngine { state, ..MemoryEngine::default() }
     }
 
     /// The engine that a restart would find if the process died now: the state of the last persist and the first `keep`
@@ -158,6 +171,16 @@ impl MemoryEngine {
     }
 }
 
+impl Host for MemoryEngine {
+    fn dead_spans(&self) -> &DeadSpans {
+        &self.dead_spans
+    }
+
+    fn entries(&self, span: &Span, reverse: bool) -> Entries<'_> {
+        Box::new(self.look(Keyspace::Data, span, reverse).map(|pair| pair.map(|(key, value)| (key, Some(value)))))
+    }
+}
+
 impl Engine for MemoryEngine {
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
         let state = self.state.read();
@@ -173,12 +196,32 @@ impl Engine for MemoryEngine {
         self.look(keyspace, span, true)
     }
 
+    fn scan_live<'a>(&'a self, span: &Span, reverse: bool, needed_from: u64) -> Pairs<'a> {
+        let mut skipper = Skipper::new(self, reverse, needed_from);
+        let state = self.state.read();
+        if state.rot.first(Keyspace::Data, span, reverse).is_some() {
+            return look(&state.now, &state.rot, Keyspace::Data, span, reverse);
+        }
+        let mut scan = Scan::new(state.now.map(Keyspace::Data).clone(), span, reverse);
+        Box::new(std::iter::from_fn(move || {
+            loop {
+                let pair = scan.next()?;
+                match pair.as_ref().ok().and_then(|(key, value)| skipper.visit(key, Some(value))) {
+                    Some(bound) => scan.seek(bound.into()),
+                    None => return Some(pair),
+                }
+            }
+        }))
+    }
+
     fn view(&self) -> Box<dyn EngineView> {
         let state = self.state.read();
         Box::new(MemoryView { maps: state.now.clone(), rot: state.rot.clone() })
     }
 
     fn write(&self, ops: Vec<Op>) -> Result<(), Error> {
+        let mut editor = Editor::new(self);
+        editor.before_ops(&ops);
         let mut state = self.state.write();
         for op in ops {
             state.now.apply(op);
@@ -190,6 +233,8 @@ impl Engine for MemoryEngine {
             }
             track.later.push(now.clone());
         }
+        drop(state);
+        editor.finish();
         Ok(())
     }
 
@@ -230,7 +275,7 @@ impl Engine for MemoryEngine {
     fn memory(&self) -> super::EngineMemory {
         let Maps { maps, bytes } = &self.state.read().now;
         let pairs: usize = maps.iter().map(Map::len).sum();
-        super::EngineMemory { cache: 0, memtables: bytes + pairs as u64 * PAIR_SLACK }
+        super::EngineMemory { cache: self.dead_spans.bytes(), memtables: bytes + pairs as u64 * PAIR_SLACK }
     }
 
     fn size(&self) -> u64 {
@@ -284,6 +329,23 @@ impl Scan {
             step: FIRST_STEP,
             ready: VecDeque::new(),
             done: span.start >= span.end,
+        }
+    }
+
+    /// Moves the start of an ascending scan forward, or the end of a descending one back.
+    fn seek(&mut self, bound: Bytes) {
+        let is_skipped = |(key, _): &Pair| (*key < bound) != self.reverse;
+        self.ready.drain(..self.ready.partition_point(is_skipped));
+        if !self.ready.is_empty() {
+            return;
+        }
+        self.step = FIRST_STEP;
+        if self.reverse {
+            self.done |= matches!(&self.low, Bound::Included(start) if bound <= *start);
+            self.high = Bound::Excluded(bound);
+        } else {
+            self.done |= matches!(&self.high, Bound::Excluded(end) if bound >= *end);
+            self.low = Bound::Included(bound);
         }
     }
 

@@ -14,6 +14,7 @@
 //! `copy.rs` copies one engine into another, for directories of format 1. `sample.rs` estimates the size of a span.
 //! `lookup.rs` reads many ascending keys. `cursor.rs` has cursors for long scans and for many ascending spans.
 //! `damage.rs` describes damaged tables, and `rot.rs` simulates them for the engine in memory.
+//! `dead_spans/` lets scans seek over deleted keys.
 //!
 //! Readers see the newest batches; a scan sees the state of the moment when it began. Reads never block on writes.
 //!
@@ -26,6 +27,7 @@ use bytes::Bytes;
 mod copy;
 mod cursor;
 mod damage;
+mod dead_spans;
 mod disk;
 mod lookup;
 mod lsm;
@@ -87,7 +89,7 @@ pub enum Duty {
 /// The bytes that an engine holds in memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EngineMemory {
-    /// Cached values and blocks, and the filters and indexes of tables.
+    /// Cached values and blocks, dead spans, and the filters and indexes of tables.
     pub cache: u64,
     /// Writes that are in no table yet. For an engine without a disk that is all of its data.
     pub memtables: u64,
@@ -138,14 +140,19 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// The pairs of `span`, descending, as of now.
     fn scan_reverse<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a>;
 
-    /// The pairs of [`Engine::scan`], borrowed. It costs more to open, and less for each pair.
-    fn cursor<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Box<dyn PairCursor + 'a> {
-        Box::new(cursor::Lending::new(self.scan(keyspace, span)))
+    /// A scan of [`Keyspace::Data`] that may leave out tombstones with IDs below `needed_from`. A long run of them costs one seek.
+    fn scan_live<'a>(&'a self, span: &Span, reverse: bool, _needed_from: u64) -> Pairs<'a> {
+        if reverse { self.scan_reverse(Keyspace::Data, span) } else { self.scan(Keyspace::Data, span) }
     }
 
-    /// A cursor for many ascending spans within `bounds`. It costs more to open than a scan, and less for each span.
-    fn span_cursor<'a>(&'a self, keyspace: Keyspace, _bounds: &Span) -> Box<dyn SpanCursor + 'a> {
-        Box::new(cursor::Rescanning { engine: self, keyspace, pairs: None })
+    /// The pairs of an ascending [`Engine::scan_live`], borrowed. It costs more to open, and less for each pair.
+    fn cursor<'a>(&'a self, span: &Span, needed_from: u64) -> Box<dyn PairCursor + 'a> {
+        Box::new(cursor::Lending::new(self.scan_live(span, false, needed_from)))
+    }
+
+    /// [`Engine::scan_live`] for many ascending spans within `bounds`. It costs more to open, and less for each span.
+    fn span_cursor<'a>(&'a self, _bounds: &Span, needed_from: u64) -> Box<dyn SpanCursor + 'a> {
+        Box::new(cursor::Rescanning { engine: self, needed_from, pairs: None })
     }
 
     /// A read view: later batches do not show in it. Source of images.

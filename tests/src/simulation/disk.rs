@@ -319,6 +319,13 @@ impl Engine for SimulatedEngine {
         }
     }
 
+    fn scan_live<'a>(&'a self, span: &Span, reverse: bool, needed_from: u64) -> Pairs<'a> {
+        match self.disk.read() {
+            Ok(()) => self.engine.scan_live(span, reverse, needed_from),
+            Err(error) => Box::new(std::iter::once(Err(error))),
+        }
+    }
+
     fn view(&self) -> Box<dyn EngineView> {
         self.engine.view()
     }

@@ -4,7 +4,6 @@
 
 use crate::TxnId;
 use quorate_storage::Span;
-use quorate_storage::mutation::planted;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -101,33 +100,6 @@ impl Recent {
         Some(keys)
     }
 
-    /// The longest part of `span`, from its start or from its end, in which surely no key got a version above `after`.
-    pub fn unwritten(&self, mut span: Span, reverse: bool, after: TxnId) -> Option<Span> {
-        if after < self.low {
-            return None;
-        }
-        let cut = |span: &mut Span, written: &Span| {
-            if reverse {
-                span.start.clone_from(&written.end);
-            } else {
-                span.end.clone_from(&written.start);
-            }
-        };
-        for (written, id) in &self.spans {
-            if *id > after && written.overlaps(&span) {
-                cut(&mut span, written);
-            }
-        }
-        for generation in [&self.young, &self.old].into_iter().filter(|generation| generation.greatest > after) {
-            let mut written = generation.keys.range::<[u8], _>(super::bounds(&span)).filter(|(_, id)| **id > after);
-            let nearest = if reverse && !planted("vacancy-cut-late") { written.next_back() } else { written.next() };
-            if let Some((key, _)) = nearest {
-                cut(&mut span, &Span::point(key));
-            }
-        }
-        (span.start < span.end).then_some(span)
-    }
-
     fn has_forgotten(&self, span: &Span, after: TxnId) -> bool {
         after < self.low || self.spans.iter().any(|(written, id)| after < *id && written.overlaps(span))
     }
@@ -165,26 +137,6 @@ mod tests {
         assert_eq!(recent.changed(&all, TxnId(15), TxnId(20)), Change::No);
         assert_eq!(recent.changed(&all, TxnId(10), TxnId(14)), Change::Unknown, "an older version may lie between");
         assert_eq!(recent.changed(&Span::new("c", "d"), TxnId(10), TxnId(20)), Change::No);
-    }
-
-    #[test]
-    fn the_unwritten_part_ends_at_the_nearest_write_of_any_kind() {
-        let mut recent = Recent::new(TxnId(10));
-        recent.wrote(b"c".to_vec(), TxnId(20));
-        recent.age();
-        recent.wrote(b"x".to_vec(), TxnId(30));
-        recent.wrote_in(Span::new("k", "n"), TxnId(40));
-        let parts = |start: &str, after| {
-            [false, true].map(|reverse| recent.unwritten(Span::new(start, "z"), reverse, TxnId(after)))
-        };
-        let part = |start: &str, end: &str| Some(Span::new(start, end));
-        assert_eq!(parts("a", 9), [None, None]);
-        assert_eq!(parts("a", 10), [part("a", "c"), part("x\0", "z")]);
-        assert_eq!(parts("a", 20), [part("a", "k"), part("x\0", "z")]);
-        assert_eq!(parts("a", 30), [part("a", "k"), part("n", "z")]);
-        assert_eq!(parts("a", 40), [part("a", "z"), part("a", "z")]);
-        assert_eq!(parts("c", 10), [None, part("x\0", "z")], "the first key is written");
-        assert_eq!(parts("m", 30), [None, part("n", "z")], "it begins within a large write");
     }
 
     #[test]

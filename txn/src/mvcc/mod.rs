@@ -15,7 +15,8 @@
 //! reserved. Until such an attempt is cleaned up, reads apply its outcome themselves (`unresolved.rs`).
 //!
 //! Old versions, and tombstones that are the newest version for long, are garbage once no transaction may read so far back.
-//! Until then they can also be read as changes (`changes.rs`).
+//! Until then they can also be read as changes (`changes.rs`). A scan tells the engine which tombstones it needs, and the
+//! engine seeks over long runs of the others ([`quorate_storage::Engine::scan_live`]).
 //!
 //! Invariant: a key that ever had a version has one in Data (a tombstone after a delete, until that is garbage).
 //! Invariant: Data holds the greatest ID of a key; History holds the others.
@@ -30,7 +31,7 @@ mod write;
 
 pub use changes::ChangePage;
 pub use collect::{Garbage, Sweep};
-pub use read::{Limits, Looked, Scanned, Tombstones, Versions, newest};
+pub use read::{Limits, Looked, Scanned, Versions, newest};
 pub use unresolved::Unresolved;
 pub use version::{Version, decode_history, decode_newest, encode_newest, history_id, is_version, newest_id, push_row};
 pub use walk::Walk;

@@ -6,6 +6,7 @@ use crate::TxnId;
 use bytes::Bytes;
 use either::Either;
 use quorate_storage::engine::{EngineView, Pair, Pairs, SpanCursor};
+use quorate_storage::mutation::planted;
 use quorate_storage::{Engine, Error, Keyspace, Span, keys};
 use std::cell::Cell;
 use std::cmp::Ordering;
@@ -28,6 +29,8 @@ const ABSENT: Version = Version { id: TxnId(0), value: None };
 pub struct Versions<'a> {
     engine: &'a dyn Engine,
     unresolved: Option<&'a Unresolved>,
+    /// Scans visit the tombstones above this ID, whatever their own.
+    deletions_after: TxnId,
 }
 
 /// The newest version of a key.
@@ -55,24 +58,10 @@ pub struct Scanned {
     pub pairs: Vec<Pair>,
     /// The rest of the span if a limit stopped the scan.
     pub resume: Option<Span>,
-    /// The greatest ID among the newest versions of the keys visited, also of deleted ones.
+    /// The greatest ID among the newest versions of the keys visited. Deletions up to the scan's ID may not count.
     pub greatest: TxnId,
     /// The greatest ID among the newest versions of the keys in `pairs`.
     pub shown: TxnId,
-    /// The run of tombstones at which the scan began.
-    pub tombstones: Tombstones,
-}
-
-/// Consecutive deleted keys at the edge of a span where a scan began.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct Tombstones {
-    /// The number of deleted keys.
-    pub keys: usize,
-    /// The greatest ID among the tombstones.
-    pub greatest: TxnId,
-    /// The first key after the run, or the one before which the scan stopped; `None` if the run reaches the end of the
-    /// span.
-    pub next: Option<Bytes>,
 }
 
 /// The result of a search for changes.
@@ -89,7 +78,19 @@ pub enum Looked {
 impl<'a> Versions<'a> {
     /// Reads from `engine`. `unresolved` must have been taken no earlier than the reader was admitted.
     pub fn new(engine: &'a dyn Engine, unresolved: Option<&'a Unresolved>) -> Versions<'a> {
-        Versions { engine, unresolved }
+        Versions { engine, unresolved, deletions_after: TxnId(u64::MAX) }
+    }
+
+    /// Makes [`Scanned::greatest`] count all deletions above `id`, for a scan at a later ID.
+    #[must_use]
+    pub fn with_deletions_after(self, id: TxnId) -> Versions<'a> {
+        Versions { deletions_after: id, ..self }
+    }
+
+    /// The least ID of the tombstones that a scan at `at` must visit: a later or an aborted one may hide a row that it sees.
+    pub(super) fn needed_from(&self, at: TxnId) -> u64 {
+        let later = at.min(self.deletions_after).0.saturating_add(1);
+        self.unresolved.and_then(Unresolved::first_aborted).map_or(later, |aborted| later.min(aborted.0))
     }
 
     /// The newest version of `key`, if it ever had one.
@@ -106,12 +107,12 @@ impl<'a> Versions<'a> {
     /// The pairs of `span` as of `at`, ascending or descending.
     pub fn scan_at(&self, span: &Span, at: TxnId, reverse: bool, limits: Limits) -> Result<Scanned, Error> {
         let aborted = Cell::new(0);
-        self.scan_tops(self.tops(span, reverse, &aborted), &aborted, (span, reverse), at, limits)
+        self.scan_tops(self.tops(span, reverse, at, &aborted), &aborted, (span, reverse), at, limits)
     }
 
     /// A cursor for [`Versions::scan_next`] of spans within `bounds`.
-    pub fn span_cursor(&self, bounds: &Span) -> Box<dyn SpanCursor + 'a> {
-        self.engine.span_cursor(Keyspace::Data, bounds)
+    pub fn span_cursor(&self, bounds: &Span, at: TxnId) -> Box<dyn SpanCursor + 'a> {
+        self.engine.span_cursor(bounds, self.needed_from(at))
     }
 
     /// Like an ascending [`Versions::scan_at`], for a span after those that the cursor has already read.
@@ -149,22 +150,12 @@ impl<'a> Versions<'a> {
             let (key, top) = top?;
             if bytes >= limits.bytes {
                 scanned.resume = Some(from(span, &key, reverse));
-                scanned.tombstones.next.get_or_insert(key);
                 break;
             }
             let newest = top.newest.id;
             scanned.greatest = scanned.greatest.max(newest);
             bytes += aborted.take() + if newest > at { passing_cost(&top.newest) } else { 0 };
             let visible = self.as_of(&key, top, at)?.and_then(|version| version.value);
-            let tombstones = &mut scanned.tombstones;
-            if tombstones.next.is_none() {
-                if visible.is_none() && newest <= at {
-                    tombstones.keys += usize::from(newest != ABSENT.id);
-                    tombstones.greatest = tombstones.greatest.max(newest);
-                } else {
-                    tombstones.next = Some(key.clone());
-                }
-            }
             let Some(value) = visible else {
                 bytes += key.len() + TOMBSTONE_BYTES;
                 continue;
@@ -201,7 +192,8 @@ impl<'a> Versions<'a> {
             };
         }
         let aborted = Cell::new(0);
-        for top in self.tops(span, false, &aborted) {
+        let unchanged_at = if planted("refresh-skips-deletions") { interval.1 } else { interval.0 };
+        for top in self.tops(span, false, unchanged_at, &aborted) {
             let (key, top) = top?;
             if *room == 0 {
                 return Ok(Looked::UpTo(key.to_vec()));
@@ -251,11 +243,12 @@ impl<'a> Versions<'a> {
         Ok(Some(version))
     }
 
-    /// The newest versions of a span, in the order asked for.
+    /// The newest versions of a span, in the order asked for. Keys that were deleted by `at` may be left out.
     fn tops(
         &self,
         span: &Span,
         reverse: bool,
+        at: TxnId,
         aborted: &'a Cell<usize>,
     ) -> impl Iterator<Item = Result<(Bytes, Top), Error>> + use<'a> {
         let unresolved = self.unresolved.and_then(|known| Some((known, known.span().intersect(span)?)));
@@ -268,14 +261,16 @@ impl<'a> Versions<'a> {
             versions.filter_map(Result::transpose)
         });
         let versions = *self;
-        let stored = self.pairs(Keyspace::Data, span, reverse).map(move |pair| {
+        let stored = self.engine.scan_live(span, reverse, self.needed_from(at)).map(move |pair| {
             let (key, stored) = pair?;
             let version = versions.unless_aborted(&key, stored, aborted)?.unwrap_or(ABSENT);
             Ok((key, version))
         });
         match intents {
             None => Either::Left(stored.map(|pair| pair.map(|(key, newest)| (key, Top { newest, below: None })))),
-            Some(intents) => Either::Right(Merged { intents: intents.peekable(), stored: stored.peekable(), reverse }),
+            Some(intents) => {
+                Either::Right(Merged { versions, intents: intents.peekable(), stored: stored.peekable(), reverse })
+            }
         }
     }
 
@@ -303,13 +298,14 @@ impl Top {
 }
 
 /// Versions that intents stand for, and those in Data, key by key.
-struct Merged<I: Iterator, S: Iterator> {
+struct Merged<'a, I: Iterator, S: Iterator> {
+    versions: Versions<'a>,
     intents: Peekable<I>,
     stored: Peekable<S>,
     reverse: bool,
 }
 
-impl<I, S> Iterator for Merged<I, S>
+impl<I, S> Iterator for Merged<'_, I, S>
 where
     I: Iterator<Item = Result<(Bytes, Version), Error>>,
     S: Iterator<Item = Result<(Bytes, Version), Error>>,
@@ -334,6 +330,10 @@ where
             let version = |pair: Option<(Bytes, Version)>| pair.map(|(_, version)| version);
             if let Some(top) = Top::of(version(intent), version(stored)) {
                 return Some(Ok((key, top)));
+            }
+            // The intent is a deletion, which is a version only if the scan has skipped a tombstone of its key.
+            if let Some(top) = self.versions.top(&key).transpose() {
+                return Some(top.map(|top| (key, top)));
             }
         }
     }

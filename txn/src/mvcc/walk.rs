@@ -5,7 +5,7 @@ use super::unresolved::Unresolved;
 use super::version::split_newest;
 use crate::TxnId;
 use quorate_storage::engine::PairCursor;
-use quorate_storage::{Engine, Error, Keyspace, Span};
+use quorate_storage::{Engine, Error, Span};
 
 /// The work of one step, counted in bytes: some ten microseconds.
 const STEP_BYTES: usize = 32 << 10;
@@ -29,7 +29,8 @@ impl<'a> Walk<'a> {
     /// `unresolved` is as for [`Versions::new`].
     pub fn new(engine: &'a dyn Engine, unresolved: Option<&'a Unresolved>, span: Span, at: TxnId) -> Walk<'a> {
         let has_intents = unresolved.is_some_and(|known| known.span().intersect(&span).is_some());
-        let cursor = (!has_intents).then(|| engine.cursor(Keyspace::Data, &span));
+        let needed_from = Versions::new(engine, unresolved).needed_from(at);
+        let cursor = (!has_intents).then(|| engine.cursor(&span, needed_from));
         Walk { engine, unresolved, at, rest: span, cursor }
     }
 

@@ -39,7 +39,7 @@ pub(super) struct Swept {
 
 impl State {
     fn cached_bytes(&self) -> u64 {
-        (self.cache.bytes() + self.former.bytes() + self.recent.bytes() + self.vacant.bytes()) as u64
+        (self.cache.bytes() + self.former.bytes() + self.recent.bytes()) as u64
     }
 
     fn age(&mut self) {
@@ -63,12 +63,9 @@ impl Participant {
     }
 
     /// Ages the range; returns its bytes afterwards.
-    fn shrink(&self, is_urgent: bool) -> u64 {
+    fn shrink(&self) -> u64 {
         let mut state = self.state.lock();
         state.age();
-        if is_urgent {
-            state.vacant = Default::default();
-        }
         state.cached_bytes()
     }
 }
@@ -88,7 +85,7 @@ impl Participants {
         let mut sizes = Vec::from_iter(participants.iter().map(|participant| (participant.sweep(), participant)));
         let (mut used, limit) = (sizes.iter().map(|(bytes, _)| bytes).sum(), self.memory.limit.load(Ordering::Relaxed));
         // The first pass drops old generations; only the second drops all that a range has.
-        for is_urgent in [false, true] {
+        for _ in 0..2 {
             if used > limit {
                 sizes.indirect_sort_by_key(|(bytes, _)| std::cmp::Reverse(*bytes));
             }
@@ -96,7 +93,7 @@ impl Participants {
                 if used <= limit {
                     break;
                 }
-                let left = participant.shrink(is_urgent);
+                let left = participant.shrink();
                 used = used + left - std::mem::replace(bytes, left);
             }
         }

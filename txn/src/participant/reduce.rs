@@ -99,6 +99,9 @@ impl Participant {
         if !row.references().any(|reference| reduction.needs(reference.column)) {
             return reduction.add(key, row.head);
         }
+        if reduction.rejects(key, row)? {
+            return Some(());
+        }
         let find = |reference| super::large_values::find(self.engine.as_ref(), key, reference).unwrap_or_default();
         let row = row.with_values(|reference| reduction.needs(reference.column).then(|| find(reference))?);
         reduction.add(key, &row)?;

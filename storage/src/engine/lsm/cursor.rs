@@ -9,10 +9,10 @@
 //!
 //! Invariant: no two lanes are at the same key. The older one advances as soon as they meet.
 
+use super::dead_spans::LiveView;
 use super::memtable::Walk;
 use super::scan::Written;
 use super::table_cursor::TableCursor;
-use super::{Layers, OpenView};
 use crate::engine::{Pair, PairCursor, SpanCursor};
 use crate::sorted::Block;
 use crate::{Error, Keyspace, Span};
@@ -110,29 +110,32 @@ impl Lane {
     }
 }
 
-/// The newest entries of a span as of a view.
-pub(super) struct MergeCursor {
+/// The newest entries of a span of Data as of a view.
+pub(super) struct MergeCursor<'a> {
     lanes: Vec<Lane>,
     /// Lanes that have not read their first entry.
     unread: Vec<Input>,
     /// Whether the entry of the first lane has been returned or skipped.
     is_taken: bool,
-    _view: OpenView,
+    live: LiveView<'a>,
+    /// The current entry, if it was looked up between two dead spans.
+    lone: Entry,
 }
 
-impl MergeCursor {
-    pub(super) fn new(layers: &Layers, view: OpenView, keyspace: Keyspace, span: &Span) -> MergeCursor {
+impl<'a> MergeCursor<'a> {
+    pub(super) fn new(live: LiveView<'a>, span: &Span) -> MergeCursor<'a> {
+        let LiveView { layers, view, .. } = &live;
         let mut unread = Vec::new();
         if span.start < span.end {
             for memtable in layers.sealed.iter().chain([&layers.active]) {
-                let (rows, list) = memtable.lanes(keyspace, span, view.batch);
+                let (rows, list) = memtable.lanes(Keyspace::Data, span, view.batch);
                 unread.extend(rows.into_iter().map(|row| Input::Blocks { current: None, rest: row.into_iter() }));
                 unread.push(Input::List(list));
             }
-            let runs = layers.tables.runs(keyspace, span);
+            let runs = layers.tables.runs(Keyspace::Data, span);
             unread.extend(runs.into_iter().map(|run| Input::Tables(TableCursor::new(run))));
         }
-        MergeCursor { lanes: Vec::new(), unread, is_taken: false, _view: view }
+        MergeCursor { lanes: Vec::new(), unread, is_taken: false, live, lone: Entry::default() }
     }
 
     #[cold]
@@ -153,6 +156,54 @@ impl MergeCursor {
             self.sink()?;
         }
         Ok(())
+    }
+
+    /// Moves all lanes to their first entries at or after `key`.
+    fn seek(&mut self, key: &[u8]) -> Result<(), Error> {
+        while let Some(first) = self.lanes.first_mut().filter(|first| *first.entry.key < *key) {
+            if first.advance_to(key)? {
+                self.sink()?;
+            } else {
+                self.lanes.remove(0);
+            }
+        }
+        self.is_taken = false;
+        Ok(())
+    }
+
+    /// Makes the seek over dead spans that is due.
+    fn skip(&mut self) -> Result<(), Error> {
+        let Some(rest) = self.live.take_seek() else {
+            self.lanes.clear();
+            return Ok(());
+        };
+        self.seek(&rest.start)
+    }
+
+    /// Moves to the next entry that has a value and is not skipped. Returns it with the position of that value.
+    #[inline]
+    fn next_value(&mut self, end: Option<&[u8]>) -> Result<Option<(&Entry, Range<usize>)>, Error> {
+        loop {
+            if self.live.is_seek_due() {
+                if let Some(pair) = self.live.next_lone(end)? {
+                    (self.lone.key, self.lone.block) = pair;
+                    return Ok(Some((&self.lone, 0..self.lone.block.len())));
+                }
+                self.skip()?;
+            } else if std::mem::take(&mut self.is_taken) {
+                self.advance_first()?;
+            } else if !self.unread.is_empty() {
+                self.start()?;
+            }
+            let first = self.lanes.first().filter(|first| end.is_none_or(|end| *first.entry.key < *end));
+            let Some(Lane { entry, .. }) = first else { return Ok(None) };
+            self.is_taken = true;
+            if !self.live.skips(&entry.key, entry.value.clone().map(|value| &entry.block[value]))
+                && let Some(value) = entry.value.clone()
+            {
+                return Ok(Some((&self.lanes[0].entry, value)));
+            }
+        }
     }
 
     /// Moves the first lane to its sorted position among the others.
@@ -180,70 +231,41 @@ impl MergeCursor {
     }
 }
 
-impl PairCursor for MergeCursor {
+impl PairCursor for MergeCursor<'_> {
     fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error> {
-        let value = loop {
-            if std::mem::replace(&mut self.is_taken, true) {
-                self.advance_first()?;
-            } else {
-                self.start()?;
-            }
-            let Some(lane) = self.lanes.first() else { return Ok(None) };
-            if let Some(value) = &lane.entry.value {
-                break value.clone();
-            }
-        };
-        let entry = &self.lanes[0].entry;
-        Ok(Some((&entry.key[..], &entry.block[value])))
+        Ok(self.next_value(None)?.map(|(entry, value)| (&entry.key[..], &entry.block[value])))
     }
 }
 
 /// A cursor that jumps from span to span.
-pub(super) struct Seeking {
-    cursor: MergeCursor,
+pub(super) struct Seeking<'a> {
+    cursor: MergeCursor<'a>,
     /// The end of the current span.
     end: Vec<u8>,
 }
 
-impl Seeking {
-    pub(super) fn new(cursor: MergeCursor) -> Seeking {
-        Seeking { cursor, end: Vec::new() }
+impl<'a> Seeking<'a> {
+    pub(super) fn new(cursor: MergeCursor<'a>, end: Vec<u8>) -> Seeking<'a> {
+        Seeking { cursor, end }
     }
 }
 
-impl SpanCursor for Seeking {
+impl SpanCursor for Seeking<'_> {
     fn seek(&mut self, span: &Span) -> Result<(), Error> {
-        let cursor = &mut self.cursor;
-        cursor.start()?;
-        while let Some(first) = cursor.lanes.first_mut().filter(|first| first.entry.key < span.start) {
-            if first.advance_to(&span.start)? {
-                cursor.sink()?;
-            } else {
-                cursor.lanes.remove(0);
-            }
-        }
-        cursor.is_taken = false;
         self.end.clone_from(&span.end);
-        Ok(())
+        self.cursor.start()?;
+        if self.cursor.live.is_seek_due() {
+            self.cursor.skip()?;
+        }
+        self.cursor.seek(&span.start)
     }
 }
 
-impl Iterator for Seeking {
+impl Iterator for Seeking<'_> {
     type Item = Result<Pair, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let cursor = &mut self.cursor;
-        loop {
-            if std::mem::take(&mut cursor.is_taken)
-                && let Err(error) = cursor.advance_first()
-            {
-                return Some(Err(error));
-            }
-            let entry = &cursor.lanes.first().filter(|first| first.entry.key < self.end)?.entry;
-            cursor.is_taken = true;
-            if let Some(value) = entry.value.clone() {
-                return Some(Ok((Bytes::copy_from_slice(&entry.key), entry.block.slice(value))));
-            }
-        }
+        let next = self.cursor.next_value(Some(&self.end)).transpose()?;
+        Some(next.map(|(entry, value)| (Bytes::copy_from_slice(&entry.key), entry.block.slice(value))))
     }
 }

@@ -4,7 +4,7 @@
 //! that they hold. Until that edit is durable they do not count, so a crash leaves all keyspaces at the same batch.
 //!
 //! A span is not written while it is ingested or discarded. So after one flush no memtable holds any of its keys, and
-//! its edit need not pause the writer.
+//! the writer pauses only for the edit of an ingest, so that no dead span grows over the new keys.
 
 use super::inventory::Edit;
 use super::memtable::Memtable;
@@ -12,6 +12,7 @@ use super::scan::Written;
 use super::table::Series;
 use super::version::Version;
 use super::{LsmEngine, NewTable, Table};
+use crate::engine::dead_spans::{Editor, LoadSeeds};
 use crate::engine::{Batches, Op};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
@@ -38,6 +39,7 @@ impl LsmEngine {
             layers.sealed = None;
             self.pace.flushed();
         })?;
+        self.store_dead_spans(&memtable);
         Ok(true)
     }
 
@@ -72,7 +74,8 @@ impl LsmEngine {
 
     /// Ingests ascending runs of writes, keyspace by keyspace, into spans that are empty.
     pub(super) fn ingest_runs(&self, batches: Batches<'_>) -> Result<(), Error> {
-        let mut new = self.write_runs(batches, self.visible.load(Ordering::Acquire) + 1)?;
+        let mut seeds = LoadSeeds::default();
+        let mut new = self.write_runs(batches, self.visible.load(Ordering::Acquire) + 1, &mut seeds)?;
         // A deletion in a memtable would hide what is in a table.
         let (batch, flushing) = self.flush_beside_writer()?;
         new.iter_mut().for_each(|new| new.record.newest = batch);
@@ -80,9 +83,13 @@ impl LsmEngine {
         let ends = rows().next().zip(rows().next_back());
         let span = ends.map(|(first, last)| Span::new(first.smallest.clone(), Span::point(&last.greatest).end));
         let (edit, tables) = adding(new, batch);
+        let mut editor = Editor::new(self);
+        span.iter().for_each(|span| editor.before_load(span));
         self.install(&[], edit, tables, |_| {})?;
+        editor.finish();
         drop(flushing);
         span.iter().for_each(|span| self.forget_values(span));
+        seeds.grow(self);
         Ok(())
     }
 
@@ -92,12 +99,15 @@ impl LsmEngine {
         self.recall.forget_span(span);
     }
 
-    fn write_runs(&self, batches: Batches<'_>, batch: u64) -> Result<Vec<NewTable>, Error> {
+    fn write_runs(&self, batches: Batches<'_>, batch: u64, seeds: &mut LoadSeeds) -> Result<Vec<NewTable>, Error> {
         let mut new = Vec::new();
         let mut series: Option<(Keyspace, Series<'_>)> = None;
         for op in batches.map(|batch| batch.map(Vec::into_iter)) {
             for op in op? {
                 let Op::Put { keyspace, key, value } = op else { continue };
+                if keyspace == Keyspace::Data {
+                    seeds.offer(&self.dead_spans, &key, &value);
+                }
                 if series.as_ref().is_none_or(|(current, _)| *current != keyspace) {
                     let next = (keyspace, Series::new(&self.tables, keyspace, batch));
                     new.extend(

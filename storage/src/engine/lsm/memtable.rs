@@ -146,6 +146,8 @@ pub(super) struct Memtable {
     /// The oldest and the newest batch.
     oldest: AtomicU64,
     newest: AtomicU64,
+    /// The clock of the dead spans when it was sealed.
+    sealed_at: AtomicU64,
 }
 
 impl Default for Memtable {
@@ -157,8 +159,19 @@ impl Default for Memtable {
 impl Memtable {
     /// An empty memtable for about this many bytes of writes.
     pub(super) fn new(bytes: u64) -> Memtable {
-        let (maps, blocks, samples, written, keys, deletions, oldest, newest) = Default::default();
-        Memtable { maps, blocks, filter: Filter::new(bytes), samples, written, keys, deletions, oldest, newest }
+        let (maps, blocks, samples, written, keys, deletions, oldest, newest, sealed_at) = Default::default();
+        Memtable {
+            maps,
+            blocks,
+            filter: Filter::new(bytes),
+            samples,
+            written,
+            keys,
+            deletions,
+            oldest,
+            newest,
+            sealed_at,
+        }
     }
 
     pub(super) fn written(&self) -> u64 {
@@ -187,6 +200,14 @@ impl Memtable {
     /// The oldest batch in it; 0 if there is none.
     pub(super) fn oldest(&self) -> u64 {
         self.oldest.load(Ordering::Acquire)
+    }
+
+    pub(super) fn sealed_at(&self) -> u64 {
+        self.sealed_at.load(Ordering::Acquire)
+    }
+
+    pub(super) fn set_sealed_at(&self, clock: u64) {
+        self.sealed_at.store(clock, Ordering::Release);
     }
 
     /// Notes that a batch of this size is being written.

@@ -19,6 +19,7 @@
 //! | `cursor.rs` | merges them for long scans, with values that stay in their blocks |
 //! | `table_cursor.rs`, `reverse_cursor.rs` | read tables in ascending and in descending order |
 //! | `table_blocks.rs`, `data_block.rs` | find and load the blocks of a table, and parse one |
+//! | `dead_spans.rs` | stores the spans of deleted keys, and scans past them |
 //! | `misses.rs` | which blocks scans read again, so that the cache keeps them |
 //! | `sample.rs` | estimates the size of a span without reading it |
 //! | `flush.rs` | flushes memtables, ingests sorted runs, discards whole spans |
@@ -35,7 +36,7 @@
 //! reader takes the current [`Layers`], which are replaced but never changed when memtables and tables are exchanged.
 //! So no reader waits for a flush, a compaction or an fsync.
 //!
-//! Locks, in the order in which they are taken: `writer`, `flushing` or `compacting`, `book`, `layers`, `pace`.
+//! Locks, in the order in which they are taken: `writer`, `flushing` or `compacting`, the editor of dead spans, `book`, `layers`, `pace`.
 //!
 //! Invariant: `pace` learns of a sealed or flushed memtable while `layers` is locked, so the two never disagree.
 //! Invariant: after a failure to write, nothing more is written, and no file is removed.
@@ -47,6 +48,7 @@ mod compact;
 mod cursor;
 mod damage;
 mod data_block;
+mod dead_spans;
 mod files;
 mod flush;
 mod inventory;
@@ -68,7 +70,8 @@ mod version;
 mod views;
 mod write;
 
-use self::cursor::{MergeCursor, Seeking};
+use self::cursor::Seeking;
+use self::dead_spans::LiveScan;
 use self::files::{Disk, Files};
 use self::inventory::{Edit, Inventory};
 use self::manifest::Manifest;
@@ -80,6 +83,7 @@ use self::table::{NewTable, Table, Tables, is_damage};
 use self::version::{Placed, Version};
 use self::views::{OpenView, OpenViews};
 use self::write::Writer;
+use super::dead_spans::DeadSpans;
 use super::recall::Recall;
 use super::{Batches, Damage, Duty, Engine, EngineSettings, EngineView, Op, PairCursor, Pairs, Sample, ScrubProgress};
 use crate::directory::{lock, sync_dir};
@@ -108,19 +112,29 @@ struct Sizes {
     table: u64,
     /// Bytes of keys and values after which write-back is started and progress is reported.
     step: u64,
-    /// A smaller table is never moved down without its neighbours. In a smaller keyspace, a key's absence is looked up
+    /// A smaller table is never flushed straight into the last level. In a smaller keyspace, a key's absence is looked up
     /// rather than estimated.
     small: u64,
     /// A level with a smaller target is not used.
     level: u64,
     /// The number of keys (not bytes) from which a span is discarded by an edit rather than key by key.
     many_keys: usize,
+    /// The number of entries (not bytes) in the shortest dead span.
+    dead_entries: u64,
 }
 
 impl Sizes {
     fn of(settings: &EngineSettings) -> Sizes {
         let memtable = settings.memtable_bytes;
-        Sizes { memtable, table: 32 << 20, step: 1 << 20, small: 4 << 20, level: 32 << 20, many_keys: 4096 }
+        Sizes {
+            memtable,
+            table: 32 << 20,
+            step: 1 << 20,
+            small: 4 << 20,
+            level: 32 << 20,
+            many_keys: 4096,
+            dead_entries: 16,
+        }
     }
 }
 
@@ -137,6 +151,7 @@ pub struct LsmEngine {
     views: Arc<OpenViews>,
     /// A cache of the newest values of the data keyspace.
     recall: Recall,
+    dead_spans: DeadSpans,
     /// Held for one batch.
     writer: Mutex<Writer>,
     /// Held for one flush, and from there to the edit of an ingest: the order of level 0 depends on it.
@@ -205,6 +220,7 @@ impl LsmEngine {
         let batch = book.inventory.batch;
         let version = Arc::new(Version::new(&book.inventory, &book.open, sizes.small));
         let active = Arc::new(Memtable::new(sizes.memtable));
+        let span_bytes = dead_spans::share_of(cache_bytes);
         Ok(LsmEngine {
             path: path.to_path_buf(),
             sizes,
@@ -212,7 +228,8 @@ impl LsmEngine {
             visible: CachePadded::new(AtomicU64::new(batch)),
             begun: CachePadded::new(AtomicU64::new(batch)),
             views: Arc::default(),
-            recall: Recall::new(cache_bytes / 2),
+            recall: Recall::new(cache_bytes / 2 - span_bytes),
+            dead_spans: DeadSpans::new(sizes.dead_entries, span_bytes, dead_spans::load(path, batch)),
             writer: Mutex::default(),
             flushing: Mutex::default(),
             compacting: Mutex::default(),
@@ -303,6 +320,14 @@ impl LsmEngine {
 }
 
 impl Layers {
+    fn get_in(&self, view: &OpenView, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        match self.get(keyspace, key, view.batch)? {
+            Found::Value(value) | Found::InBlock(value) => Ok(value),
+            Found::Nothing => Ok(None),
+            Found::Overwritten => Err(Error::Poisoned("a version that a view sees was dropped".into())),
+        }
+    }
+
     /// Looks up `key` as of `batch`.
     fn get(&self, keyspace: Keyspace, key: &[u8], batch: u64) -> Result<Found, Error> {
         let hash = table::hash(key);
@@ -385,14 +410,19 @@ impl Engine for LsmEngine {
         self.look(span, keyspace, true)
     }
 
-    fn cursor<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Box<dyn PairCursor + 'a> {
-        let layers = self.layers();
-        Box::new(MergeCursor::new(&layers, self.views.open(&self.visible), keyspace, span))
+    fn scan_live<'a>(&'a self, span: &Span, reverse: bool, needed_from: u64) -> Pairs<'a> {
+        if span.start >= span.end {
+            return Box::new(std::iter::empty());
+        }
+        Box::new(LiveScan::new(self, span, reverse, needed_from))
     }
 
-    fn span_cursor<'a>(&'a self, keyspace: Keyspace, bounds: &Span) -> Box<dyn super::SpanCursor + 'a> {
-        let layers = self.layers();
-        Box::new(Seeking::new(MergeCursor::new(&layers, self.views.open(&self.visible), keyspace, bounds)))
+    fn cursor<'a>(&'a self, span: &Span, needed_from: u64) -> Box<dyn PairCursor + 'a> {
+        Box::new(self.merge_cursor(span, needed_from))
+    }
+
+    fn span_cursor<'a>(&'a self, bounds: &Span, needed_from: u64) -> Box<dyn super::SpanCursor + 'a> {
+        Box::new(Seeking::new(self.merge_cursor(bounds, needed_from), Vec::new()))
     }
 
     fn view(&self) -> Box<dyn EngineView> {
@@ -487,7 +517,8 @@ impl Engine for LsmEngine {
     fn memory(&self) -> super::EngineMemory {
         let layers = self.layers();
         let memtables = layers.sealed.iter().chain([&layers.active]).map(|memtable| memtable.resident()).sum();
-        super::EngineMemory { cache: self.recall.bytes() + self.tables.cached_bytes(), memtables }
+        let cache = self.recall.bytes() + self.tables.cached_bytes() + self.dead_spans.bytes();
+        super::EngineMemory { cache, memtables }
     }
 
     fn size(&self) -> u64 {
@@ -517,11 +548,7 @@ impl EngineView for LsmView {
     }
 
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        match self.layers.get(keyspace, key, self.view.batch)? {
-            Found::Value(value) | Found::InBlock(value) => Ok(value),
-            Found::Nothing => Ok(None),
-            Found::Overwritten => Err(Error::Poisoned("a version that a view sees was dropped".into())),
-        }
+        self.layers.get_in(&self.view, keyspace, key)
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {

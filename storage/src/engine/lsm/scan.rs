@@ -26,6 +26,20 @@ pub(super) fn newest(sources: Vec<Source<'static, Written>>, reverse: bool) -> M
     })
 }
 
+/// The newest entries of `span`, which is not empty, as of `batch`; deletions are among them.
+pub(super) fn entries(
+    layers: &Layers,
+    batch: u64,
+    keyspace: Keyspace,
+    span: &Span,
+    reverse: bool,
+) -> Merge<'static, Written> {
+    let memtables = layers.sealed.iter().chain([&layers.active]);
+    let memtables = memtables.flat_map(|memtable| memtable.sources(keyspace, span, reverse, batch));
+    let tables = layers.tables.runs(keyspace, span).into_iter().map(|run| tables(run, reverse));
+    newest(memtables.chain(tables).collect(), reverse)
+}
+
 /// The pairs of a span as of a view, in one direction.
 pub(super) struct Scan {
     entries: Merge<'static, Written>,
@@ -36,10 +50,7 @@ pub(super) struct Scan {
 impl Scan {
     /// The pairs as of `batch`. `span` is not empty.
     pub(super) fn new(layers: &Layers, batch: u64, keyspace: Keyspace, span: &Span, reverse: bool) -> Scan {
-        let memtables = layers.sealed.iter().chain([&layers.active]);
-        let memtables = memtables.flat_map(|memtable| memtable.sources(keyspace, span, reverse, batch));
-        let tables = layers.tables.runs(keyspace, span).into_iter().map(|run| tables(run, reverse));
-        Scan { entries: newest(memtables.chain(tables).collect(), reverse), _view: None }
+        Scan { entries: entries(layers, batch, keyspace, span, reverse), _view: None }
     }
 
     /// Attaches the view that the scan needs.

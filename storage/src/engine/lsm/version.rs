@@ -148,6 +148,24 @@ impl Version {
         runs
     }
 
+    /// Splits off the first part of `rest`, or the last, that overlaps at most two tables of each sorted level. `None` if `rest`
+    /// is empty.
+    pub(super) fn take_nearest(&self, keyspace: Keyspace, rest: &mut Span, reverse: bool) -> Option<Span> {
+        if rest.start >= rest.end {
+            return None;
+        }
+        let sorted = self.levels(keyspace)[1..].iter();
+        if reverse {
+            let before = sorted.filter_map(|level| level.get(first_reaching(level, &rest.end).checked_sub(1)?));
+            let start = before.map(|placed| &placed.record.smallest).fold(&rest.start, Ord::max).clone();
+            Some(Span { end: std::mem::replace(&mut rest.end, start.clone()), start })
+        } else {
+            let after = sorted.filter_map(|level| level.get(first_reaching(level, &rest.start) + 2));
+            let end = after.map(|placed| &placed.record.smallest).fold(&rest.end, Ord::min).clone();
+            Some(Span { start: std::mem::replace(&mut rest.start, end.clone()), end })
+        }
+    }
+
     /// The level for a new table whose keys are in no memtable: the last level if no other table overlaps it.
     pub(super) fn place(&self, record: &TableRecord) -> u8 {
         let span = record.bounds();

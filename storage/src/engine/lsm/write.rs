@@ -7,6 +7,7 @@
 //! Memtables are sealed between two batches only, under the writer's lock, so a flush holds whole batches of all keyspaces.
 
 use super::{Duty, LsmEngine, Memtable};
+use crate::engine::dead_spans::Editor;
 use crate::engine::{Op, check_keys, check_lengths};
 use crate::sorted::Block;
 use crate::{Error, Keyspace};
@@ -51,6 +52,8 @@ impl LsmEngine {
     }
 
     fn apply(&self, writer: &mut Writer, blocks: &[(Keyspace, Block)], ops: Vec<Op>, bytes: u64) {
+        let mut editor = Editor::new(self);
+        editor.before_ops(&ops);
         let active = self.layers().active.clone();
         self.views.list(&mut writer.views);
         self.forget_deleted(writer);
@@ -61,6 +64,7 @@ impl LsmEngine {
         for (keyspace, block) in blocks {
             if *keyspace == Keyspace::Data {
                 self.recall.forget(block.keys());
+                block.pairs().for_each(|(key, value)| editor.before_write(key, Some(value)));
             }
             active.write_block(*keyspace, block, batch, &writer.views);
         }
@@ -76,6 +80,7 @@ impl LsmEngine {
             }
         }
         self.visible.store(batch, Ordering::Release);
+        editor.finish();
     }
 
     /// Drops the last batch's deletions that hide no older state, once no reader sees the deleted values. So
@@ -126,6 +131,7 @@ impl LsmEngine {
     fn seal(&self, writer: &mut Writer) {
         writer.deleted.clear();
         let written = self.layers().active.written();
+        self.layers().active.set_sealed_at(self.dead_spans.clock());
         let next = Arc::new(Memtable::new(self.sizes.memtable));
         self.change(|layers| {
             assert!(layers.sealed.is_none(), "a memtable is sealed only after the one before it was flushed");

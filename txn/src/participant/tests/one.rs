@@ -222,17 +222,10 @@ async fn a_queue_is_read_from_its_first_row_that_is_left() {
     };
     let before = world.begin(1);
     assert_eq!(world.ask(LEFT, scan(before, false)).await, found(&[0x26, 0x27], None));
-    let leader = world.leader(LEFT).await;
-    let border = |at: TxnId| {
-        let state = leader.state.lock();
-        state.vacant.at_border(&Span::new([0x20], [0x30]), false, at, &state.recent).map(|vacancy| vacancy.span)
-    };
-    assert_eq!(border(world.begin(1).read_id), Some(Span::new([0x20], [0x26])), "what scans step over is remembered");
     assert_eq!(world.ask(LEFT, scan(world.begin(1), false)).await, found(&[0x26, 0x27], None));
 
     world.put(LEFT, 0x22, "x").await;
     let after = world.begin(1);
-    assert_eq!(border(after.read_id), Some(Span::new([0x20], [0x22])), "somebody has written there");
     assert_eq!(world.ask(LEFT, scan(after, false)).await, found(&[0x22, 0x26, 0x27], None));
     assert_eq!(world.ask(LEFT, scan(before, false)).await, found(&[0x26, 0x27], None), "it was vacant then");
     assert_eq!(world.ask(LEFT, scan(after, true)).await, found(&[0x27, 0x26, 0x22], None));

@@ -134,7 +134,7 @@ fn a_missing_table_fails_reads_of_its_keys_only() {
     assert_eq!((damaged(&engine), round_of(&engine, 99).unwrap()), (vec![2], Some(1)));
     assert!(matches!(round_of(&engine, 150), Err(Error::DamagedTable(_))));
     assert!(engine.scan(Keyspace::Data, &span(0, ROWS)).any(|pair| pair.is_err()));
-    assert!(engine.cursor(Keyspace::Data, &span(150, ROWS)).next_pair().is_err());
+    assert!(engine.cursor(&span(150, ROWS), 0).next_pair().is_err());
     engine.sample(Keyspace::Data, &span(0, ROWS)).unwrap();
     assert!(flush(&engine, 0..1, 3, 4).ends_with("3.table"));
     engine.discard(Keyspace::Data, &span(100, 200)).unwrap();

@@ -4,7 +4,7 @@
 use super::dying::{Dying, Fault, next};
 use crate::engine::lsm::files::Disk;
 use crate::engine::lsm::{LsmEngine, Sizes};
-use crate::engine::{Engine, EngineView, Op, SortedLookup};
+use crate::engine::{Engine, EngineView, Op, Pair, SortedLookup};
 use crate::sorted::BlockBuilder;
 use crate::{Error, Keyspace, Span};
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,6 +32,7 @@ fn sizes(random: &mut u64) -> Sizes {
         small: size(0, 2000),
         level: size(100, 4000),
         many_keys: size(1, 30) as usize,
+        dead_entries: size(1, 4),
     }
 }
 
@@ -73,12 +74,20 @@ impl Run {
         Keyspace::ALL[(self.below(9) as usize).saturating_sub(4)]
     }
 
+    /// Half of the values of Data are tombstones, with the number of their batch as ID.
+    fn value(&mut self, keyspace: Keyspace, max_bytes: u64) -> Vec<u8> {
+        if keyspace == Keyspace::Data && self.below(2) == 0 {
+            return [&u64::from(self.batch).to_be_bytes()[..], &[0]].concat();
+        }
+        vec![self.below(256) as u8; self.below(max_bytes) as usize]
+    }
+
     fn op(&mut self) -> Op {
         let (keyspace, key) = (self.keyspace(), self.key());
         if self.below(3) == 0 {
             return Op::Delete { keyspace, key };
         }
-        let value = vec![self.below(256) as u8; self.below(90) as usize];
+        let value = self.value(keyspace, 90);
         Op::Put { keyspace, key, value }
     }
 
@@ -99,7 +108,7 @@ impl Run {
     fn write_block(&mut self, engine: &LsmEngine) -> Result<(), Error> {
         let (keyspace, span, mut block) = (self.keyspace(), self.span(), BlockBuilder::default());
         for key in self.keys_in(&span) {
-            let value = vec![self.below(256) as u8; self.below(20) as usize];
+            let value = self.value(keyspace, 20);
             block.push(&key, &[&value]);
             self.model.insert((keyspace, key), value);
         }
@@ -161,25 +170,6 @@ impl Run {
         let mut found = found.collect::<Result<Vec<_>, _>>()?;
         found.reverse();
         assert_eq!(found, expected);
-        let (mut cursor, mut lent) = (engine.cursor(keyspace, &span), Vec::new());
-        while let Some((key, value)) = cursor.next_pair()? {
-            lent.push((key.to_vec(), value.to_vec()));
-        }
-        assert_eq!(lent, expected);
-        let mut borders: Vec<Vec<u8>> = (0..12).map(|_| self.key()).filter(|key| span.contains(key)).collect();
-        borders.sort_unstable();
-        let mut cursor = engine.span_cursor(keyspace, &span);
-        for pair in borders.windows(2) {
-            // Spans are left out, read in part, and read to their end.
-            let (part, most) =
-                (Span::new(pair[0].clone(), pair[1].clone()), [0, 1, usize::MAX][self.below(3) as usize]);
-            if most > 0 {
-                cursor.seek(&part)?;
-                let found = cursor.by_ref().take(most).map(|pair| pair.map(|(k, v)| (Vec::from(k), Vec::from(v))));
-                let within = expected.iter().filter(|(key, _)| part.contains(key)).take(most).cloned();
-                assert_eq!(found.collect::<Result<Vec<_>, _>>()?, within.collect::<Vec<_>>());
-            }
-        }
         for _ in 0..5 {
             let (keyspace, key) = (self.keyspace(), self.key());
             let found = engine.get(keyspace, &key)?.map(Vec::from);
@@ -195,7 +185,43 @@ impl Run {
         Ok(())
     }
 
+    /// Compares the scans that may leave out old tombstones.
+    fn compare_live(&mut self, engine: &LsmEngine) -> Result<(), Error> {
+        let (span, needed_from) = (self.span(), u64::from(self.batch + 3).saturating_sub(self.below(12)));
+        let is_needed =
+            |(_, value): &Pair| value.len() != 9 || value[8] != 0 || value[..8] >= needed_from.to_be_bytes()[..];
+        let needed = |pairs: &mut dyn Iterator<Item = Result<Pair, Error>>, most: usize| {
+            pairs.filter(|pair| pair.as_ref().map_or(true, is_needed)).take(most).collect::<Result<Vec<_>, _>>()
+        };
+        let held = self.model.iter().filter(|((held, key), _)| *held == Keyspace::Data && span.contains(key));
+        let expected =
+            needed(&mut held.map(|((_, key), value)| Ok((key.clone().into(), value.clone().into()))), usize::MAX)?;
+        assert_eq!(needed(&mut engine.scan_live(&span, false, needed_from), usize::MAX)?, expected);
+        assert!(needed(&mut engine.scan_live(&span, true, needed_from), usize::MAX)?.iter().rev().eq(&expected));
+        let (mut cursor, mut lent) = (engine.cursor(&span, needed_from), Vec::<Pair>::new());
+        while let Some((key, value)) = cursor.next_pair()? {
+            lent.push((key.to_vec().into(), value.to_vec().into()));
+        }
+        lent.retain(is_needed);
+        assert_eq!(lent, expected);
+        let mut borders: Vec<Vec<u8>> = (0..12).map(|_| self.key()).filter(|key| span.contains(key)).collect();
+        borders.sort_unstable();
+        let mut cursor = engine.span_cursor(&span, needed_from);
+        for pair in borders.windows(2) {
+            // Spans are left out, read in part, and read to their end.
+            let (part, most) =
+                (Span::new(pair[0].clone(), pair[1].clone()), [0, 1, usize::MAX][self.below(3) as usize]);
+            if most > 0 {
+                cursor.seek(&part)?;
+                let within = expected.iter().filter(|(key, _)| part.contains(key)).take(most).cloned();
+                assert_eq!(needed(&mut cursor, most)?, within.collect::<Vec<_>>());
+            }
+        }
+        Ok(())
+    }
+
     fn step(&mut self, engine: &LsmEngine) -> Result<(), Error> {
+        self.compare_live(engine)?;
         match self.below(40) {
             0 => self.discard(engine),
             1 => self.ingest(engine),

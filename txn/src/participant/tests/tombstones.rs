@@ -1,7 +1,7 @@
-//! Scans that skip remembered tombstones.
+//! Scans that skip runs of tombstones.
 
 use super::world::*;
-use crate::api::{Read, ReadResult, Reply, Request, TxnMeta};
+use crate::api::{LockMode, LockWait, Read, ReadResult, Reply, Request, TxnMeta};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
@@ -21,28 +21,23 @@ async fn scan(world: &World, meta: TxnMeta, (start, end): (u8, u8), limit: u64, 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_queue_with_writers_at_its_tail_is_read_from_its_first_row() {
+pub(super) async fn a_locking_scan_is_as_new_as_the_deletions_in_its_own_span() {
     let world = World::new(1).await;
-    let leader = world.leader(LEFT).await;
-    let skipped = |meta: TxnMeta| {
-        let state = leader.state.lock();
-        let vacancy = state.vacant.at_border(&Span::new([FIRST], [END]), false, meta.read_id, &state.recent);
-        vacancy.map(|vacancy| vacancy.span)
-    };
     for key in FIRST..END {
         world.put(LEFT, key, "x").await;
-        let before = world.begin(1);
-        // Fewer tombstones are not remembered.
-        let expected = (key >= FIRST + 4).then(|| Span::new([FIRST], [key]));
-        assert_eq!(skipped(before), expected);
-        assert_eq!(scan(&world, before, (FIRST, END), 0, false).await, [key]);
-
-        world.delete(LEFT, key).await;
-        assert!(scan(&world, world.begin(2), (FIRST, END), 0, false).await.is_empty());
-        if expected.is_some() {
-            assert_eq!(skipped(before), expected, "a transaction that began before the deletion");
+    }
+    let (before, mut deleted) = (world.begin(1), Vec::new());
+    for key in FIRST..END {
+        deleted.push(world.delete(LEFT, key).await);
+    }
+    for (end, id) in (FIRST + 1..).zip(deleted) {
+        for (meta, expected) in [(before, Some(id)), (TxnMeta { read_id: id, ..before }, None)] {
+            let reads = vec![Read::Scan { span: Span::new([FIRST], [end]), limit: 0, reverse: false }];
+            let request =
+                Request::Read { meta, reads, lock: Some((LockMode::Update, LockWait::Wait)), speculative: false };
+            let Reply::Rows { newest, .. } = world.ask(LEFT, request).await else { panic!("no rows") };
+            assert_eq!(newest, expected);
         }
-        assert_eq!(scan(&world, before, (FIRST, END), 0, false).await, [key]);
     }
 }
 
@@ -50,8 +45,6 @@ async fn a_queue_with_writers_at_its_tail_is_read_from_its_first_row() {
 enum Step {
     Put(u8),
     Delete(u8),
-    /// The recent writes forget their older generation.
-    Age,
     /// A scan by a transaction that began `back` writes ago.
     Scan {
         bounds: (u8, u8),
@@ -68,7 +61,6 @@ fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         2 => (FIRST..END).prop_map(Step::Put),
         6 => (FIRST..END).prop_map(Step::Delete),
-        1 => Just(Step::Age),
         8 => scans.prop_map(|(bounds, limit, reverse, back)| Step::Scan { bounds, limit, reverse, back }),
     ]
 }
@@ -93,7 +85,6 @@ pub(super) async fn scans_find_the_keys_of_their_id() {
                 states.push((world.begin(1), keys.clone()));
             }
             Step::Delete(_) => {}
-            Step::Age => world.leader(LEFT).await.state.lock().recent.age(),
             Step::Scan { bounds, limit, reverse, back } => {
                 let (meta, visible) = &states[states.len().saturating_sub(back + 1)];
                 let mut expected: Vec<u8> = visible.range(bounds.0..bounds.1).copied().collect();

@@ -1,0 +1,182 @@
+//! The [dead spans](crate::engine::dead_spans) of the engine on disk: their file, and the scan that skips them.
+//!
+//! The file names the batch for which its spans hold, and is written after the flush of that batch is durable. Only a flush or
+//! an ingest brings new values into the tables, and each raises the manifest's batch. So a stale file is recognized, even if a
+//! release that ignores it has run in between. The spans of later batches return when the Raft log is replayed.
+
+use super::cursor::{MergeCursor, Seeking};
+use super::files::{read_note, sealed_note};
+use super::memtable::{Key, Memtable};
+use super::scan::{self, Written};
+use super::{Layers, LsmEngine, OpenView};
+use crate::engine::Pair;
+use crate::engine::dead_spans::{DeadSpans, Entries, Host, Skipper, SpanList};
+use crate::sorted::Merge;
+use crate::{Error, Keyspace, Span};
+use bytes::Bytes;
+use std::path::Path;
+use std::sync::Arc;
+
+const FILE: &str = "dead-spans";
+/// The greatest memory of the spans. Each flush writes them all.
+const MAX_BYTES: u64 = 16 << 20;
+
+/// The part of the cache that the spans may take.
+pub(super) fn share_of(cache_bytes: u64) -> u64 {
+    (cache_bytes / 16).min(MAX_BYTES)
+}
+
+/// The stored spans, if they are those of `batch`.
+pub(super) fn load(directory: &Path, batch: u64) -> SpanList {
+    let stored: Option<(u64, SpanList)> = read_note(&directory.join(FILE));
+    stored.filter(|(flushed, _)| *flushed == batch).map(|(_, spans)| spans).unwrap_or_default()
+}
+
+impl LsmEngine {
+    /// Stores the spans that held when a memtable was sealed, after its flush.
+    pub(super) fn store_dead_spans(&self, flushed: &Memtable) {
+        let (path, spans) = (self.path.join(FILE), self.dead_spans.as_of(flushed.sealed_at()));
+        if spans.is_empty() && !path.exists() {
+            return;
+        }
+        if let Err(error) = std::fs::write(path, sealed_note(&(flushed.newest(), spans))) {
+            tracing::debug!(%error, "the dead spans were not stored");
+        }
+    }
+
+    pub(super) fn merge_cursor(&self, span: &Span, needed_from: u64) -> MergeCursor<'_> {
+        MergeCursor::new(LiveView::new(self, span, false, needed_from), span)
+    }
+}
+
+impl Host for LsmEngine {
+    fn dead_spans(&self) -> &DeadSpans {
+        &self.dead_spans
+    }
+
+    /// Needs no view, since no batch is written while an editor reads.
+    fn entries(&self, span: &Span, reverse: bool) -> Entries<'_> {
+        let (layers, mut rest) = (self.layers(), span.clone());
+        // Opening a scan lists all tables of its span, which here may be most of the engine.
+        let parts = std::iter::from_fn(move || {
+            let part = layers.tables.take_nearest(Keyspace::Data, &mut rest, reverse)?;
+            Some(scan::entries(&layers, u64::MAX, Keyspace::Data, &part, reverse))
+        });
+        Box::new(parts.flatten().map(|entry| entry.map(|(key, written)| (key, written.value))))
+    }
+}
+
+/// The view of a scan that skips dead spans, and the seek that it still has to make.
+///
+/// A seek searches every table and memtable. So it is put off while single keys lie between the spans, as the few rows that
+/// stay in a queue do: a lookup finds such a key in one table.
+pub(super) struct LiveView<'a> {
+    pub(super) layers: Arc<Layers>,
+    pub(super) view: OpenView,
+    skipper: Skipper<'a>,
+    /// The bound to which the scan has to seek.
+    target: Option<Vec<u8>>,
+    /// The bound of the span towards which the scan moves.
+    far: Key,
+    reverse: bool,
+}
+
+impl<'a> LiveView<'a> {
+    fn new(engine: &'a LsmEngine, span: &Span, reverse: bool, needed_from: u64) -> LiveView<'a> {
+        let skipper = Skipper::new(engine, reverse, needed_from);
+        let layers = engine.layers();
+        let far = Key::from_slice(if reverse { &span.start } else { &span.end });
+        LiveView { layers, view: engine.views.open(&engine.visible), skipper, target: None, far, reverse }
+    }
+
+    /// Takes note of the scan's next entry. Returns whether a seek is due that skips it.
+    #[inline]
+    pub(super) fn skips(&mut self, key: &[u8], value: Option<&[u8]>) -> bool {
+        let Some(bound) = self.skipper.visit(key, value) else { return false };
+        self.target = Some(bound);
+        true
+    }
+
+    pub(super) fn is_seek_due(&self) -> bool {
+        self.target.is_some()
+    }
+
+    /// The next pair below `end` that is found without the seek, which then goes further.
+    pub(super) fn next_lone(&mut self, end: Option<&[u8]>) -> Result<Option<(Vec<u8>, Bytes)>, Error> {
+        while let Some((key, behind)) = self.target.as_ref().and_then(|target| self.skipper.hop(target)) {
+            let is_within = if self.reverse { *key >= *self.far } else { *key < *end.unwrap_or(&self.far) };
+            if !is_within {
+                break;
+            }
+            self.target = Some(behind);
+            if let Some(value) = self.layers.get_in(&self.view, Keyspace::Data, &key)? {
+                return Ok(Some((key, value)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Takes the seek that is due. Returns the rest of the scan's span, unless that is empty.
+    pub(super) fn take_seek(&mut self) -> Option<Span> {
+        let (near, far) = (self.target.take()?, self.far.to_vec());
+        let rest = if self.reverse { Span::new(far, near) } else { Span::new(near, far) };
+        (rest.start < rest.end).then_some(rest)
+    }
+
+    fn entries(&self, span: &Span) -> Merge<'static, Written> {
+        scan::entries(&self.layers, self.view.batch, Keyspace::Data, span, self.reverse)
+    }
+}
+
+/// A scan of Data that skips dead spans. It begins as a plain scan, which is the cheapest to open. At its first seek an
+/// ascending scan changes to a cursor; a descending one is opened again at each.
+pub(super) struct LiveScan<'a> {
+    plain: Option<(LiveView<'a>, Merge<'static, Written>)>,
+    cursor: Option<Box<Seeking<'a>>>,
+}
+
+impl<'a> LiveScan<'a> {
+    /// `span` is not empty.
+    pub(super) fn new(engine: &'a LsmEngine, span: &Span, reverse: bool, needed_from: u64) -> LiveScan<'a> {
+        let live = LiveView::new(engine, span, reverse, needed_from);
+        let entries = live.entries(span);
+        LiveScan { plain: Some((live, entries)), cursor: None }
+    }
+
+    fn seek(&mut self) {
+        let Some((mut live, _)) = self.plain.take() else { return };
+        let Some(rest) = live.take_seek() else { return };
+        if live.reverse {
+            let entries = live.entries(&rest);
+            self.plain = Some((live, entries));
+        } else {
+            self.cursor = Some(Box::new(Seeking::new(MergeCursor::new(live, &rest), rest.end)));
+        }
+    }
+}
+
+impl Iterator for LiveScan<'_> {
+    type Item = Result<Pair, Error>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        while let Some((live, entries)) = &mut self.plain {
+            if live.is_seek_due() {
+                if let Some(pair) = live.next_lone(None).transpose() {
+                    return Some(pair.map(|(key, value)| (key.into(), value)));
+                }
+                self.seek();
+                continue;
+            }
+            let (key, Written { value, .. }) = match entries.next()? {
+                Ok(entry) => entry,
+                Err(error) => return Some(Err(error)),
+            };
+            if !live.skips(&key, value.as_deref())
+                && let Some(value) = value
+            {
+                return Some(Ok((key, value)));
+            }
+        }
+        self.cursor.as_mut()?.next()
+    }
+}
