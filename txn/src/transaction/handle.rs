@@ -369,7 +369,9 @@ impl Transaction {
         self.promised_before.push(Promised { since: before, reads, total });
         if total.0 > MOST_SPANS || total.1 > MOST_BYTES {
             let (spans, at) = (self.promised_spans(), self.read_id);
-            if !self.client.coordinator().refresh(self.meta(), spans.clone(), at, at, false).await? {
+            // The steps of a load share one S. Checking their reads could scan all its parents again and again.
+            let earlier = spans.iter().filter(|read| read.since != Some(at)).cloned().collect();
+            if !self.client.coordinator().refresh(self.meta(), earlier, at, at, false).await? {
                 return Err(Error::Retry(RetryReason::ReadConflict));
             }
             let mut all = ReadSet::default();
