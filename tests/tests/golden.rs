@@ -5,6 +5,7 @@
 //!   UPDATE_GOLDEN=1 cargo test --workspace --test golden windows    writes the answers into them
 //!   LARGE_VALUES=1 cargo test --workspace --test golden             stores all strings apart from their rows
 //! ```
+//! The setting behind `LARGE_VALUES` takes a transaction ID, so the one answer in `transactions.sql` that shows an ID differs.
 
 use libtest_mimic::{Arguments, Trial};
 use quorate_sort::IndirectSort;

@@ -10,6 +10,8 @@
 //!
 //! Invariant: a piece promises, and enters the read set, exactly as a plain scan of its span does.
 
+use quorate_storage::large_value::Envelope;
+
 /// Runs programs over values that the map does not understand.
 pub trait Reduce: Send + Sync {
     /// Starts a reduction; `None` declines the program, which may be arbitrary bytes.
@@ -20,6 +22,10 @@ pub trait Reduce: Send + Sync {
 pub trait Reduction: Send {
     /// Whether a large value of this column must be attached to its row.
     fn needs(&self, column: u32) -> bool;
+
+    /// Whether a row is certain to be dropped, whatever its large values are; `None` declines the piece.
+    fn rejects(&mut self, key: &[u8], row: Envelope<'_>) -> Option<bool>;
+
     /// Takes the next pair in key order; `None` declines the piece.
     fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()>;
 

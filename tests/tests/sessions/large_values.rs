@@ -36,12 +36,15 @@ fn statements_that_do_not_use_a_value_succeed_without_it() {
         assert!(findings(&mut session).await.contains("a large value of a stored row is missing"));
         for sql in [
             "SELECT sum(views) FROM page",
+            "SELECT * FROM page WHERE views = 7 AND body LIKE '%y%'",
+            "SELECT max(body) FROM page WHERE views = 7",
             "UPDATE page SET views = views + 1 RETURNING id",
             "UPDATE page SET views = n FROM t WHERE t.id = page.owner",
             "INSERT INTO page VALUES (1, 1, '') ON CONFLICT (id) DO UPDATE SET views = page.views + 1",
             "MERGE INTO page USING t ON t.id = page.id WHEN MATCHED THEN UPDATE SET views = 5",
             "UPDATE t SET id = 2",
             "CREATE INDEX ON page (views)",
+            "SELECT * FROM page WHERE views = 5 AND owner = 7 FOR UPDATE SKIP LOCKED",
             "CREATE INDEX CONCURRENTLY ON pages (owner)",
             "ALTER TABLE page ADD CHECK (views >= 0), ALTER views SET NOT NULL",
             "ANALYZE page",
@@ -72,5 +75,20 @@ fn only_a_new_value_is_written_and_conflicts_with_its_readers() {
         let orphan = Op::Put { keyspace: Keyspace::Values, key, value: Vec::new() };
         world.states().iter().for_each(|engine| engine.write(vec![orphan.clone()]).unwrap());
         assert!(findings(&mut writer).await.contains("a large value belongs to no row"));
+    });
+}
+
+#[test]
+fn a_filtered_scan_resumes_where_its_values_fill_a_part() {
+    scene("", async |_, mut session, _| {
+        session.run("CREATE TABLE file (id int PRIMARY KEY, n int UNIQUE, body text)").await;
+        session.run("INSERT INTO file SELECT n, n, repeat(repeat('x', 1000), 700) FROM generate_series(1, 12) n").await;
+        for access in ["ORDER BY id", "ORDER BY id DESC", "AND n BETWEEN 1 AND 12 ORDER BY n"] {
+            let rows = format!("SELECT id, body FROM file WHERE id % 4 > 0 {access} LIMIT 99");
+            let sql = format!(
+                "DO $$ BEGIN ASSERT (SELECT sum(id * octet_length(body)) FROM ({rows}) r) = 54 * 700000; END $$"
+            );
+            assert_eq!(session.code(&sql).await, "", "{access}");
+        }
     });
 }

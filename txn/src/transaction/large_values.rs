@@ -123,6 +123,30 @@ impl Transaction {
         self.loading_up_to(0)
     }
 
+    /// Attaches values to a page that was just read without them. It may become shorter.
+    ///
+    /// # Errors
+    /// As a read.
+    pub async fn load_page(&mut self, page: &mut Page, reverse: bool, columns: &Columns) -> Result<()> {
+        let (Some((first, _)), Some((last, _))) = (page.pairs.first(), page.pairs.last()) else { return Ok(()) };
+        let (near, far) = (Span::point(first), page.resume.clone().unwrap_or_else(|| Span::point(last)));
+        let span = if reverse { Span::new(far.start, near.end) } else { Span::new(near.start, far.end) };
+        self.attach_to_pages(&[Scan { reverse, ..Scan::all(span) }], std::slice::from_mut(page), columns).await
+    }
+
+    /// Like [`Transaction::load_page`], for the result of [`Transaction::get_part`].
+    ///
+    /// # Errors
+    /// As a read.
+    pub async fn load_part(
+        &mut self,
+        keys: &[Vec<u8>],
+        rows: &mut Vec<Option<Bytes>>,
+        columns: &Columns,
+    ) -> Result<()> {
+        self.attach_to_rows(keys, rows, columns, Values::Part).await
+    }
+
     #[crate::boxed]
     pub(super) async fn attach_to_row(&mut self, key: &[u8], row: &mut Bytes, columns: &Columns) -> Result<()> {
         self.attach(vec![(key, row)], columns).await

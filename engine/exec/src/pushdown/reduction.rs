@@ -38,6 +38,8 @@ impl Reduce for RowReduce {
 struct RowReduction {
     /// The ids of the columns that are read or sent.
     needed: Vec<u32>,
+    /// The ids of the columns that decide whether a row passes.
+    tested: Vec<u32>,
     pairs: StoredPairs,
     /// Bytes of the pairs in the batch.
     bytes: usize,
@@ -54,6 +56,7 @@ impl RowReduction {
     fn of_rows(Program { source, constants, fragment }: Program) -> Option<RowReduction> {
         let mut reader = KernelReader::new(decode_values(&constants)?);
         let conditions = reader.optional(fragment.filter.as_deref())?.into_iter().collect();
+        let tested = column_ids(&source, |slot| reader.slots.contains(&slot));
         let sends_pairs = fragment.grouping.is_none();
         let output = Output::of_rows(fragment.grouping, &mut reader)?;
         let needed = column_ids(&source, |slot| sends_pairs || reader.slots.contains(&slot));
@@ -61,6 +64,7 @@ impl RowReduction {
         let (row_filters, key_filters, cutoff) = Default::default();
         Some(RowReduction {
             needed,
+            tested,
             pairs,
             bytes: 0,
             batch_rows: BATCH_ROWS,
@@ -81,15 +85,30 @@ impl RowReduction {
         let output = Output::of_columns(output, batch_rows, &mut reader)?;
         // A condition must see every row, since it may fail, and it spares the distances of those that it drops.
         let cutoff = if conditions.is_empty() { cutoff_of(&output, &source) } else { None };
+        let output_slots = std::mem::take(&mut reader.slots);
         let conditions = conditions.iter().map(|condition| reader.read(condition)).collect::<Option<_>>()?;
         let (row_filters, key_filters) = divide_filters(key_filters, &source);
         reader.slots.extend(key_filters.iter().map(|(slot, _)| usize::from(*slot)));
+        let tested = column_ids(&source, |slot| reader.slots.contains(&slot));
+        reader.slots.extend(output_slots);
         let needed = column_ids(&source, |slot| reader.slots.contains(&slot));
         let pairs = stored_pairs(source, &reader.slots, &decode_values(&defaults)?)?;
-        Some(RowReduction { needed, pairs, bytes: 0, batch_rows, row_filters, key_filters, cutoff, conditions, output })
+        Some(RowReduction {
+            needed,
+            tested,
+            pairs,
+            bytes: 0,
+            batch_rows,
+            row_filters,
+            key_filters,
+            cutoff,
+            conditions,
+            output,
+        })
     }
 
-    fn end_batch(&mut self) -> Option<()> {
+    /// Seals the batch, and returns the rows of it that pass.
+    fn select(&mut self) -> Option<Vec<u32>> {
         self.pairs.seal()?;
         let mut rows = all_rows(self.pairs.count());
         for (slot, filter) in &self.key_filters {
@@ -98,6 +117,11 @@ impl RowReduction {
         for condition in &self.conditions {
             rows = condition.select(&self.pairs, &rows)?;
         }
+        Some(rows)
+    }
+
+    fn end_batch(&mut self) -> Option<()> {
+        let rows = self.select()?;
         self.output.add(&self.pairs, &rows)?;
         if let Some(cutoff) = &mut self.cutoff {
             cutoff.distance = self.output.cutoff();
@@ -111,6 +135,23 @@ impl RowReduction {
 impl Reduction for RowReduction {
     fn needs(&self, column: u32) -> bool {
         self.needed.contains(&column)
+    }
+
+    fn rejects(&mut self, key: &[u8], row: Envelope<'_>) -> Option<bool> {
+        if self.row_filters.iter().any(|(id, filter)| filter.excludes(row.inline, *id)) {
+            return Some(true);
+        }
+        if self.tested.is_empty() || row.references().any(|reference| self.tested.contains(&reference.column)) {
+            return Some(false);
+        }
+        // The inline part is tried as a batch of its own.
+        if self.pairs.count() > 0 {
+            self.end_batch()?;
+        }
+        self.pairs.push(key, row.inline)?;
+        let is_rejected = self.select()?.is_empty();
+        self.pairs.clear();
+        Some(is_rejected)
     }
 
     fn add(&mut self, key: &[u8], stored: &[u8]) -> Option<()> {
