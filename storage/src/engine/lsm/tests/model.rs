@@ -170,6 +170,7 @@ impl Run {
         let mut found = found.collect::<Result<Vec<_>, _>>()?;
         found.reverse();
         assert_eq!(found, expected);
+        (0..4).try_for_each(|_| self.compare_live(engine))?;
         for _ in 0..5 {
             let (keyspace, key) = (self.keyspace(), self.key());
             let found = engine.get(keyspace, &key)?.map(Vec::from);
@@ -221,7 +222,6 @@ impl Run {
     }
 
     fn step(&mut self, engine: &LsmEngine) -> Result<(), Error> {
-        self.compare_live(engine)?;
         match self.below(40) {
             0 => self.discard(engine),
             1 => self.ingest(engine),
