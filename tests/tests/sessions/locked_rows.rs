@@ -200,3 +200,12 @@ fn a_volatile_condition_beside_the_key_does_not_turn_a_wait_into_a_conflict() {
         assert_eq!(beside(&mut waiter, change, &mut holder, [change, "SELECT 1"]).await, ["", ""]);
     });
 }
+
+#[test]
+fn a_row_that_its_condition_has_written_stays_locked() {
+    scene("", async |_, mut holder, mut other| {
+        holder.run("CREATE FUNCTION touch(key int) RETURNS bool LANGUAGE sql AS 'UPDATE t SET n = 1 WHERE id = key RETURNING false'").await;
+        holder.run("BEGIN; SELECT FROM t WHERE id = 1 AND touch(id) FOR UPDATE").await;
+        assert_eq!(other.code("SELECT FROM t FOR UPDATE NOWAIT").await, "55P03");
+    });
+}

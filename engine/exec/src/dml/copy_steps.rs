@@ -1,9 +1,9 @@
-//! The steps of a COPY at READ COMMITTED that are repeated when they meet a newer row (`eval/savepoint.rs`).
+//! The steps of a COPY at READ COMMITTED that are repeated when they meet a newer row (`eval/step_retry.rs`).
 
 use super::events::{self, Check};
 use super::store::Store;
 use crate::change::Change;
-use crate::eval::savepoint::StepRetry;
+use crate::eval::step_retry::StepRetry;
 use crate::eval::{Context, Env};
 use quorate_txn::Transaction;
 use quorate_types::error::Result;

@@ -15,7 +15,7 @@
 //!   operands.rs          memory of intermediate values
 //!   authority.rs         the role that code runs as
 //!   nesting.rs           state shared with called routines
-//!   savepoint.rs         undoing a part of a statement
+//!   step_retry.rs        repeating a step of a statement
 //!   in_use.rs            definitions that a called routine must not change
 //!   notice.rs            notices and warnings
 //!   profile.rs           EXPLAIN ANALYZE
@@ -35,7 +35,7 @@ mod notice;
 pub(super) mod operands;
 mod operator_kernel;
 pub(super) mod profile;
-pub(super) mod savepoint;
+pub(super) mod step_retry;
 
 pub(crate) use authority::as_table_owner;
 pub use authority::{AsOwner, Authority, HasEnv, as_owner};

@@ -9,8 +9,8 @@ use crate::eval::{Authority, Env, Facts};
 use crate::settings::Settings;
 use quorate_planner::catalog::{Actor, CatalogNames, CatalogView, SchemaId, SearchPath, TableId};
 use quorate_planner::plan::{Need, Plan};
-use quorate_types::Value;
 use quorate_types::error::Result;
+use quorate_types::{TypeContext, Value};
 use std::cell::Cell;
 use std::ops::Range;
 use std::sync::Arc;
@@ -141,6 +141,36 @@ impl Checkpoint {
         facts.deferred.rollback_to(self.deferred);
         facts.state.channels.rollback_to(self.listens);
         facts.state.routines.cursors().close_since(self.cursors);
+    }
+}
+
+/// The state of an `Env` and its session at one moment, apart from writes and locks.
+#[derive(Clone)]
+pub(crate) struct SavedEnv {
+    checkpoint: Checkpoint,
+    env: (Arc<Facts>, Arc<Settings>, TypeContext),
+    changed: (Option<Arc<Settings>>, Option<Arc<CatalogView>>, Option<SchemaId>),
+}
+
+impl SavedEnv {
+    pub fn of(env: &mut Env) -> SavedEnv {
+        let nested = &env.effects.get_mut().nested;
+        SavedEnv {
+            checkpoint: Checkpoint::of(&env.facts),
+            env: (env.facts.clone(), env.settings.clone(), env.types.clone()),
+            changed: (nested.settings.clone(), nested.catalog.clone(), nested.temporary),
+        }
+    }
+
+    pub fn restore(self, env: &mut Env) -> Result<()> {
+        (env.facts, env.settings, env.types) = self.env;
+        self.checkpoint.restore(&env.facts);
+        let effects = env.effects.get_mut();
+        (effects.nested.settings, effects.nested.catalog, effects.nested.temporary) = self.changed;
+        (effects.settings, effects.wanted_call, effects.wanted_sequence) = (None, None, None);
+        effects.forget_answers();
+        env.shared.get_mut().clear();
+        follow(env)
     }
 }
 

@@ -7,7 +7,7 @@ use super::loops::Loop;
 use super::query::Looped;
 use super::variables::Variables;
 use crate::eval::Env;
-use crate::eval::savepoint::SavedEnv;
+use crate::eval::nesting::SavedEnv;
 use crate::memory::MemoryCharge;
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::routine::{Language, TRIGGER};

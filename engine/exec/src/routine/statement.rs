@@ -7,7 +7,7 @@ use crate::catalog::store::descriptor_key;
 use crate::catalog::{closed_table, gates, lock_tables, relied_ids, relied_spans};
 use crate::ddl::{DdlContext, run_ddl};
 use crate::dml::Deferred;
-use crate::eval::savepoint::StepRetry;
+use crate::eval::step_retry::StepRetry;
 use crate::eval::{Calls, Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;

@@ -82,6 +82,8 @@ async fn lock_first(
     let locked = context.txn.mark();
     match take_row(scan, layout, (key, &value), context).await? {
         Some(row) => rows.push(row),
+        // A routine that locks or writes this very row needs no request for it.
+        None if !is_pure && context.env.nesting.calls.may_write() => {}
         None if is_last_read(context) || context.txn.has_locked_since(locked) => {}
         None => context.txn.unlock_key(key, mark).await,
     }

@@ -124,7 +124,7 @@ impl Player<'_> {
         let victims = |all: &[Progress]| Vec::from_iter((0..SESSIONS).filter(|at| all[*at].state() == Some("40P01")));
         let has_waited = match (&victims(expected)[..], &victims(actual)[..]) {
             ([one], [other]) if one != other => return Some(DEADLOCK),
-            ([], [_]) => true,
+
             _ => actual[session].waits() || actual[session].state() == Some("55P03"),
         };
         let (step, expected) = (self.transactions[session].last().filter(|_| has_waited)?, &expected[session]);
