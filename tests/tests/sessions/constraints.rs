@@ -176,3 +176,14 @@ fn a_row_that_was_deleted_during_a_wait_does_not_stay_locked() {
         }
     });
 }
+
+#[test]
+fn a_stricter_writer_that_inserts_and_deletes_a_key_yields_to_its_inserter() {
+    scene("", async |_, mut stricter, mut inserter| {
+        let both = "BEGIN; INSERT INTO t VALUES (2, 0); DELETE FROM t WHERE id = 2; COMMIT";
+        assert_eq!(
+            beside(&mut stricter, both, &mut inserter, ["INSERT INTO t VALUES (2, 1)", "SELECT 1"]).await,
+            ["40001", ""]
+        );
+    });
+}

@@ -138,6 +138,14 @@ impl LockTable {
         !entry.holders.iter().any(|hold| hold.owner.start == own) && entry.holders.iter().any(|hold| stops(hold.lock))
     }
 
+    /// Notes that an inserter has found `key` free. Its lock now stops deletions too, as of a row that their own transaction made.
+    pub fn found_free(&mut self, key: &[u8], attempt: Attempt) {
+        let holders = self.keys.get_mut(key).into_iter().flat_map(|entry| &mut entry.holders);
+        for hold in holders.filter(|hold| hold.owner.attempt == attempt) {
+            hold.lock.terms.keep = KeepLocks::All;
+        }
+    }
+
     /// The locks on the keys of `span`, with the transactions that hold them.
     pub fn within(&self, span: &Span) -> impl Iterator<Item = (&[u8], StartId, LockSpec)> {
         let locked = self.keys.range::<[u8], _>(super::bounds(span));

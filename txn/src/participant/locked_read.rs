@@ -106,7 +106,11 @@ impl Participant {
                         (Read::Get { key }, Some(ReadResult::Value(Some(_))) | None) => Some(key.as_slice()),
                         _ => None,
                     });
-                    locker.release(&mut self.state.lock(), &Vec::from_iter(taken));
+                    let mut state = self.state.lock();
+                    if !locker.keep_free(&mut state, &results) {
+                        continue;
+                    }
+                    locker.release(&mut state, &Vec::from_iter(taken));
                 }
                 let mut results = locker.without_skipped(results);
                 if let (Some((_, rest)), [ReadResult::Pairs { resume, .. }]) = (&page, results.as_mut_slice()) {
@@ -318,6 +322,18 @@ impl Locker<'_> {
             let wakes = state.locks.release_taken(self.meta.attempt, self.order, keys);
             state.deliver(wakes);
         }
+    }
+
+    /// Confirms an inserter's locks on the keys that are free. False if a deletion has passed one since it was read.
+    fn keep_free(&self, state: &mut State, results: &[ReadResult]) -> bool {
+        let mut is_current = true;
+        for pair in self.reads.iter().zip(results) {
+            if let (Read::Get { key }, ReadResult::Value(None)) = pair {
+                state.locks.found_free(key, self.meta.attempt);
+                is_current &= !state.latches.is_held(key);
+            }
+        }
+        is_current
     }
 
     /// Notes that a key was locked, and fails if the attempt's grant has changed.
