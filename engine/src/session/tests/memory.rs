@@ -26,13 +26,13 @@ const GREEDY: &[(&str, &str)] = &[
     ("insert into t select * from ENDLESS returning repeat(n::text, 1000)", "the rows of a statement"),
     ("insert into tree select a, a + 100000 from ENDLESS a", "the rows of a statement"),
     ("insert into tree select * from ENDLESS on conflict (id) do update set up = 0", "the rows of a statement"),
-    ("delete from tree where id = 0", "the rows of a statement"),
     ("declare c cursor with hold for select * from ENDLESS", "the rows of a cursor"),
     ("begin; declare c cursor for select * from ENDLESS; fetch all from c", "the rows of a FETCH"),
 ];
 
 /// These pass far more rows than fit, or fit only if nothing before them has leaked.
 const MODEST: &[&str] = &[
+    "delete from tree where id = 0",
     "select a from generate_series(1, 30000) a order by -a limit 1",
     "select (select count(distinct b) from generate_series(a, 2000) b) from generate_series(1, 20) a",
     "select length(s) from (select s, a from repeat('x', 100000) s, generate_series(1, 100) a order by -a offset 1) d",

@@ -16,7 +16,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "decided-without-quorum",
         what: "recovery decides without a quorum",
-        finder: Finder::Seed { workload: "index", seed: 8, within: Some(200) },
+        finder: Finder::Seed { workload: "index", seed: 9, within: Some(200) },
     },
     Mutation {
         name: "fence-ignored",

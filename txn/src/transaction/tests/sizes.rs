@@ -163,7 +163,7 @@ pub(super) async fn wide_values_come_in_bounded_parts() {
     const WIDE: usize = 600_000;
     let world = World::new(7, 1).await;
     let keys = Vec::from_iter((0..30).map(|number| key(number % 3, &format!("{number:02}"))));
-    let length = |number: usize| (number % 7 > 0).then_some(WIDE + number);
+    let length = |number: usize| (!number.is_multiple_of(7)).then_some(WIDE + number);
     let mut writer = world.begin().await;
     for (number, key) in keys.iter().enumerate() {
         writer.write(key, length(number).map(|length| vec![0; length]).as_deref());
