@@ -21,12 +21,9 @@
 //! Invariant: PreCommit is proposed for a detached attempt only at the C of a record in `Committing`.
 
 use crate::commit::Value;
-use crate::{Attempt, Gate, TxnId};
+use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::{Error, codec};
-
-/// The encoding of an empty list of gates. It is left out, which gives the form that earlier releases know.
-const NO_GATES: [u8; 8] = [0; 8];
 
 /// The progress of a detached attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -52,8 +49,6 @@ pub struct Detached {
     pub acceptors: Vec<Vec<u8>>,
     /// Opaque data of the layer above.
     pub about: Vec<u8>,
-    /// The gates that it stays inside of; none before `Feature::LockRules`.
-    pub gates: Vec<Gate>,
 }
 
 /// The instruction that a record gives about an attempt.
@@ -69,11 +64,7 @@ pub enum Verdict {
 impl Detached {
     /// Serializes the record.
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = codec::encode(self);
-        if self.gates.is_empty() {
-            bytes.truncate(bytes.len() - NO_GATES.len());
-        }
-        bytes
+        codec::encode(self)
     }
 
     /// Parses a record.
@@ -81,7 +72,7 @@ impl Detached {
     /// # Errors
     /// The bytes are not a valid record.
     pub fn decode(bytes: &[u8]) -> Result<Detached, Error> {
-        codec::decode(bytes).or_else(|_| codec::decode(&[bytes, &NO_GATES].concat()))
+        codec::decode(bytes)
     }
 }
 
@@ -108,13 +99,9 @@ mod tests {
             participants: vec![vec![1], vec![2]],
             acceptors: vec![vec![1]],
             about: b"who".to_vec(),
-            gates: Vec::new(),
         };
         let prepared = detached(Stage::Prepared(TxnId(9)));
-        assert!(prepared.encode().ends_with(b"who"), "as earlier releases wrote it");
-        for record in [&prepared, &Detached { gates: vec![Gate { object: 1, level: 2 }], ..prepared.clone() }] {
-            assert_eq!(&Detached::decode(&record.encode()).unwrap(), record);
-        }
+        assert_eq!(Detached::decode(&prepared.encode()).unwrap(), prepared);
         assert_eq!(verdict(Some(&prepared), attempt(7)), Verdict::Wait);
         assert_eq!(verdict(Some(&detached(Stage::Preparing)), attempt(7)), Verdict::Open);
         let committing = detached(Stage::Committing(TxnId(9)));
