@@ -33,12 +33,12 @@ impl Reservation {
         }
     }
 
-    /// Its keys. The first key of a span stands for all of it.
+    /// The reserved keys. The first key of a span stands for all of it.
     pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
         (0..if self.is_span() { 1 } else { self.count() }).map(|place| self.key(place))
     }
 
-    /// Its keys in `span`. A span that overlaps gives its first key, which may lie outside: all its keys are released together.
+    /// The reserved keys in `span`. An overlapping span gives its first key, which may lie outside: all its keys are released together.
     pub fn within<'a>(&'a self, span: &Span) -> impl Iterator<Item = &'a [u8]> + use<'a> {
         let places = match self {
             Reservation::Keys(keys) => keys.within(span),

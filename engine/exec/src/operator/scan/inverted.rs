@@ -120,7 +120,7 @@ pub struct Matches {
     /// The matches for whose rows the last page had no room. The lists have moved past them.
     unfetched: Vec<Bytes>,
     looks_only: bool,
-    /// Its pages have the keys of rows that pass the filter, and no values.
+    /// The pages of the search have the keys of rows that pass the filter, and no values.
     pub reads_no_rows: bool,
     memory: MemoryCharge,
 }
