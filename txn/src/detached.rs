@@ -21,9 +21,12 @@
 //! Invariant: PreCommit is proposed for a detached attempt only at the C of a record in `Committing`.
 
 use crate::commit::Value;
-use crate::{Attempt, TxnId};
+use crate::{Attempt, Gate, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::{Error, codec};
+
+/// The encoding of an empty list of gates. It is left out, which gives the form that earlier releases know.
+const NO_GATES: [u8; 8] = [0; 8];
 
 /// The progress of a detached attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -49,6 +52,8 @@ pub struct Detached {
     pub acceptors: Vec<Vec<u8>>,
     /// Opaque data of the layer above.
     pub about: Vec<u8>,
+    /// The gates that it stays inside of; none before `Feature::LockRules`.
+    pub gates: Vec<Gate>,
 }
 
 /// The instruction that a record gives about an attempt.
@@ -64,7 +69,11 @@ pub enum Verdict {
 impl Detached {
     /// Serializes the record.
     pub fn encode(&self) -> Vec<u8> {
-        codec::encode(self)
+        let mut bytes = codec::encode(self);
+        if self.gates.is_empty() {
+            bytes.truncate(bytes.len() - NO_GATES.len());
+        }
+        bytes
     }
 
     /// Parses a record.
@@ -72,7 +81,7 @@ impl Detached {
     /// # Errors
     /// The bytes are not a valid record.
     pub fn decode(bytes: &[u8]) -> Result<Detached, Error> {
-        codec::decode(bytes)
+        codec::decode(bytes).or_else(|_| codec::decode(&[bytes, &NO_GATES].concat()))
     }
 }
 
@@ -99,9 +108,13 @@ mod tests {
             participants: vec![vec![1], vec![2]],
             acceptors: vec![vec![1]],
             about: b"who".to_vec(),
+            gates: Vec::new(),
         };
         let prepared = detached(Stage::Prepared(TxnId(9)));
-        assert_eq!(Detached::decode(&prepared.encode()).unwrap(), prepared);
+        assert!(prepared.encode().ends_with(b"who"), "as earlier releases wrote it");
+        for record in [&prepared, &Detached { gates: vec![Gate { object: 1, level: 2 }], ..prepared.clone() }] {
+            assert_eq!(&Detached::decode(&record.encode()).unwrap(), record);
+        }
         assert_eq!(verdict(Some(&prepared), attempt(7)), Verdict::Wait);
         assert_eq!(verdict(Some(&detached(Stage::Preparing)), attempt(7)), Verdict::Open);
         let committing = detached(Stage::Committing(TxnId(9)));

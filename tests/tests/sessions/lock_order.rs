@@ -101,3 +101,20 @@ fn a_prepared_transaction_keeps_its_locks_over_a_crash() {
     };
     assert_eq!(["prepared-locks-unstored", ""].map(|bug| scene(bug, play)), [[false; 4], [false, true, false, true]]);
 }
+
+#[test]
+fn table_locks_and_schema_changes_wait_for_a_prepared_transaction() {
+    let play = async |_: &Arc<World>, mut holder: Session, mut other: Session| {
+        holder.run("BEGIN; SELECT FROM t FOR SHARE; PREPARE TRANSACTION 'reader'").await;
+        other.run("SET lock_timeout = '200ms'").await;
+        let mut codes = Vec::new();
+        for change in ["LOCK t IN SHARE MODE", "LOCK t IN EXCLUSIVE MODE", "TRUNCATE t", "DROP TABLE t"] {
+            codes.push(other.code(&format!("BEGIN; {change}")).await);
+            other.run("ROLLBACK").await;
+        }
+        holder.run("COMMIT PREPARED 'reader'").await;
+        other.run("DROP TABLE t").await;
+        codes
+    };
+    assert_eq!(["prepared-gates-unstored", ""].map(|bug| scene(bug, play)), [[""; 4], ["", "55P03", "55P03", "55P03"]]);
+}

@@ -109,9 +109,11 @@ impl Transaction {
         if self.changes_catalog {
             return Err(Error::Stopped("a change of the catalog cannot be detached".into()));
         }
+        let gates =
+            if self.has_lock_rules() && !planted("prepared-gates-unstored") { self.passed_gates() } else { Vec::new() };
         let record = |attempt, stage, participants: Vec<Vec<u8>>| {
             let acceptors = choose_acceptors(&participants, None);
-            Detached { attempt, stage, participants, acceptors, about: about.clone() }
+            Detached { attempt, stage, participants, acceptors, about: about.clone(), gates: gates.clone() }
         };
         if self.overlay.is_empty() && self.spans_to_keep().is_empty() {
             self.check_catalog().await?;

@@ -29,6 +29,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("a_prepared_transaction_keeps_its_locks_over_a_crash"),
     },
     Mutation {
+        name: "prepared-gates-unstored",
+        what: "table locks and schema changes pass a prepared transaction",
+        finder: Finder::Test("table_locks_and_schema_changes_wait_for_a_prepared_transaction"),
+    },
+    Mutation {
         name: "implied-lock-unchecked",
         what: "a child is committed although a transaction at READ COMMITTED has locked its parent",
         finder: Finder::Test("a_stricter_writer_yields_to_the_deleter_of_its_parent"),

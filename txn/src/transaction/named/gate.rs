@@ -18,14 +18,16 @@ use super::{Claim, Scope, Sharing, key};
 use crate::Attempt;
 use crate::api::LockWait;
 use crate::bulletin::Post;
+use crate::detached::Stage;
 use crate::error::{Error, Result, RetryReason};
+use crate::history::holds::PREPARED;
 use crate::inspect::Open;
 use crate::lock::Owner;
 use crate::transaction::Transaction;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Backoff;
-use quorate_storage::Feature;
+use quorate_storage::{Feature, Span};
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -267,6 +269,18 @@ impl Transaction {
         Ok(self.in_time(self.drain(gate, Post::Close, wait)).await?.all_answered)
     }
 
+    /// Lets the transaction close gates without waiting for the prepared transactions inside.
+    pub fn pass_prepared(&mut self) {
+        self.named.passes_prepared = true;
+    }
+
+    /// The prepared transactions inside a gate. They cannot fail any more, so schema changes wait for those of every level.
+    async fn detached_inside(&self, gate: Gate) -> Result<Vec<Attempt>> {
+        let records = self.client.all_detached(&Span::prefix(&PREPARED)).await?.into_iter().map(|(_, record)| record);
+        let undecided = records.filter(|record| !matches!(record.stage, Stage::Committing(_)));
+        Ok(undecided.filter(|record| gate.is_among(&record.gates)).map(|record| record.attempt).collect())
+    }
+
     /// Broadcasts a mark repeatedly until no other transaction is inside the gate.
     pub(super) async fn drain(&self, gate: Gate, post: fn(Gate) -> Post, wait: LockWait) -> Result<Drained> {
         let waiting = self.link_with(self.keeper()?.clone(), Owner { attempt: self.attempt, start: self.start });
@@ -274,6 +288,10 @@ impl Transaction {
         loop {
             let (mut inside, all_answered) = self.client.post(&post(gate)).await;
             inside.retain(|other| *other != self.attempt);
+            // A transaction writes its record before it leaves its node, so in this order none is missed.
+            if inside.is_empty() && self.has_lock_rules() && !self.named.passes_prepared {
+                inside = self.detached_inside(gate).await?;
+            }
             if inside.is_empty() {
                 return Ok(Drained { all_answered, has_waited });
             }
