@@ -180,7 +180,9 @@ fn a_row_that_the_transaction_has_changed_does_not_count_towards_a_limit() {
     scene("", async |_, mut one, mut other| {
         create_jobs(&mut one, JOBS[0]).await;
         let (first, delete) = ("ORDER BY due LIMIT 1 FOR UPDATE OF job", "DELETE FROM job WHERE id = 6");
+        one.run(&format!("CREATE FUNCTION purge() RETURNS bool LANGUAGE sql AS '{delete}; SELECT true'")).await;
         for statement in [
+            format!("SELECT FROM job WHERE id <> 6 OR purge() {first}"),
             format!("WITH gone AS ({delete} RETURNING 1) SELECT FROM job, gone {first}"),
             format!("DECLARE c CURSOR FOR SELECT FROM job {first}; {delete}; FETCH c"),
         ] {

@@ -50,7 +50,7 @@ use crate::plan::bound::{Bound, BoundStatement};
 use crate::plan::choices::RuleSet;
 use crate::plan::logical::{Query, Rel};
 use crate::plan::rules::{ViewCondition, WriteRules};
-use crate::plan::{CopyFrom, CopyTo, Ddl, Node, Plan, PlanBody};
+use crate::plan::{CopyFrom, CopyTo, Ddl, Need, Node, Plan, PlanBody};
 use crate::statistics::Knowledge;
 use build::Planner;
 use quorate_types::error::Result;
@@ -74,7 +74,7 @@ pub struct Options {
     pub seed: u32,
     /// The statement is part of a serializable transaction that may write, so a scan can abort where keys would not.
     pub may_write: bool,
-    /// The transaction may change rows before the query locks them, as beside a cursor. Such rows are left out.
+    /// The transaction may change rows before the query locks them, as beside a cursor or in a routine. Such rows are left out.
     pub meets_own_writes: bool,
 }
 
@@ -113,7 +113,13 @@ pub(crate) fn optimize(
     bound.queries(&mut add_tables);
     ctes.iter().for_each(add_tables);
     let writes = !matches!(bound, Bound::Query(_) | Bound::CopyTo(..) | Bound::Ddl(..));
-    let mut planner = Planner::new(next_col, ctes, Options { may_write: options.may_write || writes, ..options }, room);
+    let calls_writer = needs.iter().any(|need| matches!(need, Need::Call { is_volatile: true }));
+    let options = Options {
+        may_write: options.may_write || writes,
+        meets_own_writes: options.meets_own_writes || calls_writer,
+        ..options
+    };
+    let mut planner = Planner::new(next_col, ctes, options, room);
     planner.estimator = estimate::Estimator::new(knowledge.clone(), options, &tables);
     planner.indexes = scan::computed::Indexes::new(indexes, values);
     planner.splits = splits;
