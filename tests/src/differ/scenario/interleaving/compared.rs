@@ -30,8 +30,8 @@ struct Player<'a> {
     outcome: &'a mut Outcome,
     /// The place of the statement that waits.
     waiter: Option<usize>,
-    /// The steps of each session's current transaction.
-    transactions: [Vec<&'a Step>; SESSIONS],
+    /// Whether a step of each session's current transaction may have locked a row for a change that it did not make.
+    may_hold_unchanged: [bool; SESSIONS],
     /// Whether PostgreSQL has got one of those steps late.
     has_restarted: [bool; SESSIONS],
 }
@@ -42,8 +42,8 @@ pub(super) async fn play(
     restarts: &Restarts,
     outcome: &mut Outcome,
 ) -> Result<(), Stop> {
-    let (waiter, transactions, has_restarted) = Default::default();
-    let mut player = Player { postgres, quorate, steps, restarts, outcome, waiter, transactions, has_restarted };
+    let (waiter, may_hold_unchanged, has_restarted) = Default::default();
+    let mut player = Player { postgres, quorate, steps, restarts, outcome, waiter, may_hold_unchanged, has_restarted };
     for (at, step) in steps.iter().enumerate() {
         let are_locks_known = player.waiter.is_none_or(|waiter| steps[waiter].note("one lock").is_some());
         if player.quorate.accepts(step) && (are_locks_known || step.releases_locks()) {
@@ -63,6 +63,9 @@ impl Player<'_> {
             futures::try_join!(self.postgres.settle(), self.quorate.settle())?;
             all = self.compare(at).await?;
         }
+        // After a wait, a change may find that its row no longer matches. So may the condition of an upsert.
+        let is_conditional = steps[at].sql.split_once("DO UPDATE").is_some_and(|(_, rest)| rest.contains("WHERE"));
+        self.may_hold_unchanged[session] |= is_conditional || all[session].waits() && steps[at].may_write();
         self.waiter = self.waiter.into_iter().chain([at]).find(|at| all[steps[*at].session].waits());
         if self.quorate.is_idle() { self.compare_tables().await } else { Ok(()) }
     }
@@ -71,10 +74,9 @@ impl Player<'_> {
         let (steps, step) = (self.steps, &self.steps[at]);
         self.outcome.add_step(step);
         if !self.quorate.is_in_transaction(step.session) {
-            self.transactions[step.session].clear();
+            self.may_hold_unchanged[step.session] = false;
             self.has_restarted[step.session] = false;
         }
-        self.transactions[step.session].push(step);
         if let Some(waiter) = self.waiter
             && step.releases_locks()
             && self.quorate.waits_for(steps[waiter].session, step.session)
@@ -112,7 +114,7 @@ impl Player<'_> {
             return Err(Stop::Explained(reason));
         }
         let (expected, actual) = (&expected[session], &actual[session]);
-        self.outcome.meets_restarted = self.meets_restarted(session, actual);
+        self.outcome.meets_restarted = self.meets_restarted(session, expected, actual);
         Err(Stop::Differs {
             outline: format!("{}: {} / {}", self.outcome.verb(session), expected.outline(), actual.outline()),
             details: format!("-- session {}\n-- expected: {expected}\n-- Quorate:  {actual}\n", session + 1),
@@ -124,33 +126,29 @@ impl Player<'_> {
         let victims = |all: &[Progress]| Vec::from_iter((0..SESSIONS).filter(|at| all[*at].state() == Some("40P01")));
         let has_waited = match (&victims(expected)[..], &victims(actual)[..]) {
             ([one], [other]) if one != other => return Some(DEADLOCK),
-
             _ => actual[session].waits() || actual[session].state() == Some("55P03"),
         };
-        let (step, expected) = (self.transactions[session].last().filter(|_| has_waited)?, &expected[session]);
+        let (step, expected) = (self.outcome.last_step(session).filter(|_| has_waited)?, &expected[session]);
         let is_taken = expected.state() == Some("23505") || expected.has_no_rows() && step.sql.contains("DO NOTHING");
-        let may_write =
-            |step: &Step| ["INSERT", "UPDATE", "DELETE", "MERGE"].iter().any(|verb| step.sql.starts_with(verb));
-        let probe = format!(
-            "SELECT FROM {} FOR UPDATE NOWAIT",
-            step.note("meets ").filter(|_| is_taken && self.beside(session).any(may_write))?
-        );
+        let has_locker = self.beside(session).any(|other| self.may_hold_unchanged[other]);
+        let rows = step.note("meets ").filter(|_| is_taken && has_locker)?;
+        let probe = format!("SELECT FROM {rows} FOR UPDATE NOWAIT");
         (self.postgres.observer.ask(&probe).await.state() == Some("55P03")).then_some(WAITS_FOR_LOCKER)
     }
 
     /// Whether a session's statement may have met a lock of a transaction with a restart.
-    fn meets_restarted(&self, session: usize, actual: &Progress) -> bool {
-        let skips = self.transactions[session].last().is_some_and(|step| step.sql.contains("SKIP LOCKED"));
+    fn meets_restarted(&self, session: usize, expected: &Progress, actual: &Progress) -> bool {
+        let sql = self.outcome.last_step(session).map_or("", |step| &step.sql);
+        // Only under a limit can another row take the place of a skipped one.
+        let skips = sql.contains("SKIP LOCKED") && actual.has_skipped(expected, sql.contains("LIMIT"));
         let gives_up = skips || actual.state() == Some("55P03");
-        let mut others = (0..SESSIONS).filter(|other| *other != session && self.has_restarted[*other]);
-        others
-            .any(|other| self.quorate.is_in_transaction(other) && (gives_up || self.quorate.waits_for(session, other)))
+        let mut restarted = self.beside(session).filter(|other| self.has_restarted[*other]);
+        restarted.any(|other| gives_up || self.quorate.waits_for(session, other))
     }
 
-    /// The steps of the open transactions of the other sessions.
-    fn beside(&self, session: usize) -> impl Iterator<Item = &Step> {
-        let others = (0..SESSIONS).filter(move |other| *other != session && self.quorate.is_in_transaction(*other));
-        others.flat_map(|other| self.transactions[other].iter().copied())
+    /// The other sessions that are in a transaction.
+    fn beside(&self, session: usize) -> impl Iterator<Item = usize> {
+        (0..SESSIONS).filter(move |other| *other != session && self.quorate.is_in_transaction(*other))
     }
 
     async fn compare_tables(&self) -> Result<(), Stop> {

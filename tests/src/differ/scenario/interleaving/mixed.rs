@@ -6,8 +6,8 @@ use super::outcome::{Outcome, Stop};
 use super::side::{Progress, Side};
 use super::story::{SESSIONS, SET_LEVEL, Step};
 
-/// The errors of all levels: of constraints, a missing savepoint, a deadlock and NOWAIT.
-const ORDINARY: [&str; 6] = ["23503", "23505", "23P01", "3B001", "40P01", "55P03"];
+/// The errors of all levels: of constraints, a missing savepoint and a deadlock.
+const ORDINARY: [&str; 5] = ["23503", "23505", "23P01", "3B001", "40P01"];
 
 pub(super) async fn play(quorate: &mut Side, steps: &[Step], outcome: &mut Outcome) -> Result<(), Stop> {
     let mut has_one_snapshot = [false; SESSIONS];
@@ -19,7 +19,8 @@ pub(super) async fn play(quorate: &mut Side, steps: &[Step], outcome: &mut Outco
         quorate.play(step).await?;
         let all = quorate.take();
         outcome.add_progress(step.session, &all);
-        if let Some(at) = (0..SESSIONS).find(|at| !is_allowed(&all[*at], has_one_snapshot[*at])) {
+        if let Some(at) = (0..SESSIONS).find(|at| !is_allowed(&all[*at], outcome.last_step(*at), has_one_snapshot[*at]))
+        {
             let level = if has_one_snapshot[at] { "above" } else { "at" };
             let outline = format!("{} {level} READ COMMITTED: {}", outcome.verb(at), all[at].outline());
             return Err(Stop::Differs { outline, details: format!("-- session {}: {}\n", at + 1, all[at]) });
@@ -36,9 +37,10 @@ pub(super) async fn play(quorate: &mut Side, steps: &[Step], outcome: &mut Outco
     Ok(())
 }
 
-fn is_allowed(progress: &Progress, has_one_snapshot: bool) -> bool {
+fn is_allowed(progress: &Progress, step: Option<&Step>, has_one_snapshot: bool) -> bool {
     match progress.state() {
         Some("40001") => has_one_snapshot,
+        Some("55P03") => step.is_some_and(|step| step.sql.contains("NOWAIT")),
         Some(state) => ORDINARY.contains(&state),
         None => !matches!(progress, Progress::Hangs),
     }

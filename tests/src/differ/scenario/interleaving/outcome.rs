@@ -57,10 +57,13 @@ impl Outcome {
         }
     }
 
+    pub fn last_step(&self, session: usize) -> Option<&Step> {
+        self.steps.iter().rfind(|step| step.session == session)
+    }
+
     /// The first word of the session's last statement.
     pub fn verb(&self, session: usize) -> &str {
-        let last = self.steps.iter().rfind(|step| step.session == session);
-        last.and_then(|step| step.sql.split(' ').next()).unwrap_or_default()
+        self.last_step(session).and_then(|step| step.sql.split(' ').next()).unwrap_or_default()
     }
 
     /// The outline of the difference, if there is one.

@@ -1,7 +1,7 @@
 //! The sessions of a story on one server or cluster, and which of them wait.
 
 use super::story::{SESSIONS, SET_LEVEL, Step, Story};
-use crate::differ::answer::Answer;
+use crate::differ::answer::{Answer, Row};
 use crate::differ::scenario::connection::{Connection, Reply, Running};
 use crate::differ::scenario::databases::connect;
 use futures::future::join_all;
@@ -236,6 +236,22 @@ impl Progress {
     /// Whether the statement has succeeded without returning or writing a row.
     pub fn has_no_rows(&self) -> bool {
         matches!(self, Progress::Ended(reply) if reply.tag.contains(" 0,"))
+    }
+
+    /// Whether it lacks a row of `expected`. It may have other rows only if it `replaces` those that it lacks.
+    pub fn has_skipped(&self, expected: &Progress, replaces: bool) -> bool {
+        let (Some(actual), Some(expected)) = (self.rows(), expected.rows()) else { return false };
+        expected.iter().any(|row| !actual.contains(row))
+            && actual.len() <= expected.len()
+            && (replaces || actual.iter().all(|row| expected.contains(row)))
+    }
+
+    fn rows(&self) -> Option<&[Row]> {
+        match self {
+            Progress::Ended(Reply { answer: Answer::Rows { rows, .. }, .. }) => Some(rows),
+            Progress::Ended(Reply { answer: Answer::Done(_), .. }) => Some(&[]),
+            _ => None,
+        }
     }
 
     pub fn agrees_with(&self, other: &Progress) -> bool {

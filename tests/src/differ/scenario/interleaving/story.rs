@@ -51,6 +51,10 @@ impl Step {
         self.notes.split(", ").find_map(|note| note.strip_prefix(words))
     }
 
+    pub fn may_write(&self) -> bool {
+        ["INSERT", "UPDATE", "DELETE", "MERGE"].iter().any(|verb| self.sql.starts_with(verb))
+    }
+
     /// Whether it ends a transaction, or the part since a savepoint.
     pub fn releases_locks(&self) -> bool {
         self.sql == "COMMIT" || self.sql.starts_with("ROLLBACK")
