@@ -46,6 +46,8 @@ pub(crate) fn keep_within(budget: u64) -> impl Future<Output = ()> {
     let is_roomy = budget >= ROOMY;
     if !is_roomy {
         set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, 10), (COLLECT_EVERY, 200)]);
+        // A purge that is already scheduled with the delay of `tune` would hold up all later ones.
+        return_free_memory();
     } else if Process::current().is_some() {
         // The loop below returns memory sooner, at times when that costs nothing.
         set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, 600_000)]);
