@@ -14,6 +14,8 @@ use std::sync::Arc;
 pub(super) struct Run {
     pub file: Arc<File>,
     pub extents: Vec<Extent>,
+    /// The bytes of its largest block, which ends with a whole record.
+    pub largest_block: usize,
 }
 
 pub(super) fn put_record(key: &[u8], value: &[u8], block: &mut Vec<u8>) {
@@ -114,6 +116,11 @@ impl Sorted {
         }
         self.sift_down();
         Ok(())
+    }
+
+    #[cfg(test)]
+    pub(super) fn held_bytes(&self) -> usize {
+        self.readers.iter().map(|reader| reader.block.len()).sum()
     }
 
     fn sift_down(&mut self) {

@@ -17,7 +17,9 @@ use std::sync::Arc;
 /// Bytes of a run at most: a cancelled statement does not stop the thread that sorts one.
 const RUN_BYTES: usize = 32 << 20;
 /// Runs that are merged at a time, at most.
-const FAN_IN: usize = 256;
+const MAX_FAN_IN: usize = 256;
+/// Runs that are merged at a time even if their blocks exceed the share, as long as the node has the memory.
+const MIN_FAN_IN: usize = 4;
 
 /// A stable external sorter of key-value pairs.
 #[derive(Debug)]
@@ -88,16 +90,17 @@ impl Sorter {
         }
         let Sorter { spill, mut memory, mut runs, file, .. } = self;
         drop(file);
-        let block_bytes = spill.block_bytes();
-        let mut fan_in = (memory.share() / 2 / block_bytes).clamp(2, FAN_IN).min(runs.len().max(2));
-        while let Err(error) = memory.grow(fan_in * block_bytes) {
-            if fan_in == 2 {
+        let (least, blocks) = (2 * spill.block_bytes(), runs.iter().map(|run| run.largest_block));
+        let wanted = (memory.share() / 2).max(MIN_FAN_IN * blocks.clone().max().unwrap_or(0));
+        let mut room = wanted.min(blocks.sum());
+        while let Err(error) = memory.grow(room) {
+            if room <= least {
                 return Err(error);
             }
-            fan_in = (fan_in / 2).max(2);
+            room = least.max(room / 2);
         }
-        while runs.len() > fan_in {
-            runs = merge_pass(&spill, runs, fan_in).await?;
+        while runs.len() > fan_in(&runs, room) {
+            runs = merge_pass(&spill, runs, room).await?;
         }
         Sorted::of_runs(runs, memory).await
     }
@@ -131,9 +134,10 @@ impl Buffer {
     }
 
     fn into_run(mut self, file: Arc<File>, block_bytes: usize) -> Result<Run> {
-        let (mut block, mut extents) = (Vec::new(), Vec::new());
+        let (mut block, mut extents, mut largest_block) = (Vec::new(), Vec::new(), 0);
         for (key, value) in self.sorted() {
             put_record(key, value, &mut block);
+            largest_block = largest_block.max(block.len());
             if block.len() >= block_bytes {
                 extents.push(file.append_now(&block)?);
                 block.clear();
@@ -142,25 +146,32 @@ impl Buffer {
         if !block.is_empty() {
             extents.push(file.append_now(&block)?);
         }
-        Ok(Run { file, extents })
+        Ok(Run { file, extents, largest_block })
     }
 }
 
-/// Merges neighbouring runs into a new file, `fan_in` at a time.
-async fn merge_pass(spill: &Spill, runs: Vec<Run>, fan_in: usize) -> Result<Vec<Run>> {
+/// The number of leading runs that are merged together: as many as have a block each in `room` bytes, and at least two.
+fn fan_in(runs: &[Run], room: usize) -> usize {
+    let fitting = runs.iter().scan(room, |left, run| left.checked_sub(run.largest_block).map(|rest| *left = rest));
+    fitting.take(MAX_FAN_IN).count().max(2)
+}
+
+/// Merges neighbouring runs into a new file, within `room` bytes.
+async fn merge_pass(spill: &Spill, runs: Vec<Run>, room: usize) -> Result<Vec<Run>> {
     let (file, mut merged, mut runs) = (spill.file(), Vec::new(), runs.into_iter());
     while runs.len() > 0 {
-        let some: Vec<Run> = runs.by_ref().take(fan_in).collect();
-        let mut sorted = Sorted::of_runs(some, spill.account.another()).await?;
-        let (mut block, mut extents) = (Vec::new(), Vec::new());
+        let count = fan_in(runs.as_slice(), room);
+        let mut sorted = Sorted::of_runs(runs.by_ref().take(count).collect(), spill.account.another()).await?;
+        let (mut block, mut extents, mut largest_block) = (Vec::new(), Vec::new(), 0);
         while let Some((key, value)) = sorted.current() {
             put_record(key, value, &mut block);
+            largest_block = largest_block.max(block.len());
             sorted.advance().await?;
             if block.len() >= spill.block_bytes() || sorted.current().is_none() {
                 extents.push(file.append(std::mem::take(&mut block)).await?);
             }
         }
-        merged.push(Run { file: file.clone(), extents });
+        merged.push(Run { file: file.clone(), extents, largest_block });
     }
     Ok(merged)
 }
@@ -192,6 +203,26 @@ mod tests {
                 sorted.advance().await.unwrap();
             }
             assert_eq!((sorted.current(), session.spill_area().used()), (None, 0));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_merge_of_wide_records_holds_few_of_them() {
+        const RECORDS: u8 = 40;
+        let session = Arc::new(QueryMemory::default()).session();
+        let mut spill = Spill::new(&session, Runtime::seeded(1), "a sort");
+        // The share has room for a block of the usual size from each run, but for hardly two records.
+        spill.account.configure(128 * BLOCK_BYTES, None);
+        let (mut sorter, value) = (Sorter::new(spill), vec![0; 64 * BLOCK_BYTES]);
+        for key in (0..RECORDS).rev() {
+            sorter.push(&[key], &value).unwrap();
+            sorter.make_room().await.unwrap();
+        }
+        let mut sorted = sorter.finish().await.unwrap();
+        for key in 0..RECORDS {
+            assert!(sorted.held_bytes() <= MIN_FAN_IN * (value.len() + BLOCK_BYTES));
+            assert_eq!(sorted.current().map(|(key, _)| key), Some(&[key][..]));
+            sorted.advance().await.unwrap();
         }
     }
 }
