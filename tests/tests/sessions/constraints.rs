@@ -187,3 +187,16 @@ fn a_stricter_writer_that_inserts_and_deletes_a_key_yields_to_its_inserter() {
         );
     });
 }
+
+#[test]
+fn a_child_does_not_wait_for_a_parent_that_is_not_committed() {
+    scene("", async |_, mut child, mut parent| {
+        child.run(&format!("{BY_DEFAULT}; CREATE TABLE c (t int REFERENCES t)")).await;
+        for step in ["SELECT 1", "SELECT FROM t WHERE id = 2 FOR UPDATE", "DELETE FROM t WHERE id = 2"] {
+            parent.run(&format!("{READ_COMMITTED}; INSERT INTO t VALUES (2, 0); {step}")).await;
+            assert_eq!(child.code("INSERT INTO c VALUES (2)").await, "23503", "{step}");
+            assert_eq!(child.code("INSERT INTO t VALUES (2, 1)").await, "55P03", "{step}");
+            parent.run("ROLLBACK").await;
+        }
+    });
+}

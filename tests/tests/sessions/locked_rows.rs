@@ -211,3 +211,21 @@ fn a_row_that_its_condition_has_written_stays_locked() {
         assert_eq!(other.code("SELECT FROM t FOR UPDATE NOWAIT").await, "55P03");
     });
 }
+
+#[test]
+fn skip_locked_strengthens_the_lock_of_an_updated_row_or_skips_it() {
+    scene("", async |_, mut worker, mut sharer| {
+        let update = format!("{READ_COMMITTED}; UPDATE t SET n = 1 WHERE id = 1; INSERT INTO t VALUES (2, 0)");
+        let share = "SELECT FROM t WHERE id = 1 FOR KEY SHARE NOWAIT";
+        for (keys, inserted) in [("1", 0), ("1, 2", 1)] {
+            let take = format!("SELECT count(*) FROM (SELECT FROM t WHERE id IN ({keys}) FOR UPDATE SKIP LOCKED) s");
+            sharer.run(&format!("{READ_COMMITTED}; {share}")).await;
+            worker.run(&update).await;
+            assert_eq!(worker.number(&take).await, inserted, "{keys}");
+            sharer.run("ROLLBACK").await;
+            assert_eq!(worker.number(&take).await, inserted + 1, "{keys}");
+            assert_eq!(sharer.code(share).await, "55P03", "{keys}");
+            worker.run("ROLLBACK").await;
+        }
+    });
+}

@@ -64,6 +64,8 @@ pub enum KeepLocks {
     Absent,
     /// None: the lock is of instant duration.
     Nothing,
+    /// The keys with a value. No other transaction can depend on a row that the holder has inserted.
+    Present,
 }
 
 /// The part of a key that is locked, as an interval that includes both ends. Locks conflict only if their extents overlap.

@@ -38,7 +38,7 @@ impl LockSpec {
 
     /// Whether this lock only waits for writers, and the holder of the other is none.
     fn passes(self, other: LockSpec) -> bool {
-        other.terms.is_lock_only && self.terms.keep != KeepLocks::All
+        other.terms.is_lock_only && matches!(self.terms.keep, KeepLocks::Absent | KeepLocks::Nothing)
     }
 
     fn covers(self, other: LockSpec) -> bool {

@@ -111,6 +111,12 @@ impl Participant {
                         continue;
                     }
                     locker.release(&mut state, &Vec::from_iter(taken));
+                } else if terms.keep == KeepLocks::Present {
+                    let free = reads.iter().zip(&results).filter_map(|pair| match pair {
+                        (Read::Get { key }, ReadResult::Value(None)) if is_of_table(key) => Some(key.as_slice()),
+                        _ => None,
+                    });
+                    locker.release(&mut self.state.lock(), &Vec::from_iter(free));
                 }
                 let mut results = locker.without_skipped(results);
                 if let (Some((_, rest)), [ReadResult::Pairs { resume, .. }]) = (&page, results.as_mut_slice()) {

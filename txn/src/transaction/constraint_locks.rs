@@ -29,26 +29,29 @@ pub struct NewestValues {
     pub is_newer: bool,
 }
 
-/// A transaction that locks on other terms than the ordinary ones until this is dropped.
-struct WithTerms<'t>(&'t mut Transaction);
+/// A transaction that locks on other terms until this is dropped.
+struct WithTerms<'t> {
+    txn: &'t mut Transaction,
+    before: LockTerms,
+}
 
 impl Deref for WithTerms<'_> {
     type Target = Transaction;
 
     fn deref(&self) -> &Transaction {
-        self.0
+        self.txn
     }
 }
 
 impl DerefMut for WithTerms<'_> {
     fn deref_mut(&mut self) -> &mut Transaction {
-        self.0
+        self.txn
     }
 }
 
 impl Drop for WithTerms<'_> {
     fn drop(&mut self) {
-        self.0.terms = LockTerms::ORDINARY;
+        self.txn.terms = self.before;
     }
 }
 
@@ -64,8 +67,8 @@ impl Transaction {
     }
 
     fn with_terms(&mut self, terms: LockTerms) -> WithTerms<'_> {
-        self.terms = terms;
-        WithTerms(self)
+        let before = std::mem::replace(&mut self.terms, terms);
+        WithTerms { txn: self, before }
     }
 
     /// The transaction, for reads of keys that it is about to insert: those that have a value do not stay locked.
@@ -148,17 +151,22 @@ impl Transaction {
 
     /// Whether `lock` may be stronger than the one under which the transaction has written a row.
     pub(super) fn needs_upgrade(&self, lock: Lock) -> bool {
-        matches!(lock, Some((LockMode::Update, LockWait::Wait | LockWait::NoWait)))
-            && self.has_writes()
-            && self.has_firm_locks()
+        matches!(lock, Some((LockMode::Update, _))) && self.has_writes() && self.has_firm_locks()
     }
 
-    /// Takes `lock` on those of the rows that the transaction has written, which no read asks their range for.
+    /// Takes `lock` on those of the rows that the transaction has written, which no read asks their range for. Returns the indexes
+    /// of those that it has skipped. An inserted row keeps the weaker lock of its key, which stops no check of a foreign key.
     #[crate::boxed]
-    pub(super) async fn upgrade_written(&mut self, keys: &[Vec<u8>], lock: Lock) -> Result<()> {
-        let written =
-            (0..keys.len()).filter(|at| self.overlay.has(&keys[*at]) && !self.is_private(&keys[*at])).collect();
-        self.lock_stored(keys, written, lock, Values::PRESENCE).await.map(drop)
+    pub(super) async fn upgrade_written(&mut self, keys: &[Vec<u8>], lock: Lock) -> Result<Vec<usize>> {
+        let is_written = |at: &usize| self.overlay.has(&keys[*at]) && !self.is_private(&keys[*at]);
+        let mut written = Vec::from_iter((0..keys.len()).filter(is_written));
+        let terms = LockTerms { keep: KeepLocks::Present, ..self.terms };
+        let locked = self.with_terms(terms).lock_stored(keys, written.clone(), lock, Values::PRESENCE).await?.values;
+        // Both a skipped row and an inserted one show as absent.
+        written.retain(|at| locked[*at].is_none() && matches!(lock, Some((_, LockWait::SkipLocked))));
+        let stored = self.lock_stored(keys, written.clone(), None, Values::PRESENCE).await?.values;
+        written.retain(|at| stored[*at].is_some());
+        Ok(written)
     }
 
     /// The columns of a read of a key's existence, which implies `lock` unless the transaction takes that itself.

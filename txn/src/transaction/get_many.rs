@@ -186,7 +186,9 @@ impl Transaction {
             }
         }
         if self.needs_upgrade(lock) {
-            self.upgrade_written(&keys[..values.len()], lock).await?;
+            for skipped in self.upgrade_written(&keys[..values.len()], lock).await? {
+                values[skipped] = None;
+            }
         }
         self.known.reserve(missing.len());
         while let Some(&first) = missing.first() {

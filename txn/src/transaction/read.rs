@@ -43,10 +43,8 @@ impl Transaction {
         self.make_room().await?;
         self.bound_reads();
         if let Some(value) = self.overlay.get_before(key, self.sees)? {
-            if self.needs_upgrade(lock) {
-                self.upgrade_written(&[key.to_vec()], lock).await?;
-            }
-            return Ok(value);
+            let is_skipped = self.needs_upgrade(lock) && !self.upgrade_written(&[key.to_vec()], lock).await?.is_empty();
+            return Ok(value.filter(|_| !is_skipped));
         }
         let lock = if self.postponed.is_some() { self.postpone(&[key.to_vec()], lock).await? } else { lock };
         if let Some(value) = self.known(key, lock) {
