@@ -93,12 +93,12 @@ impl Sorter {
         let (least, blocks) = (2 * spill.block_bytes(), runs.iter().map(|run| run.largest_block));
         let wanted = (memory.share() / 2).max(MIN_FAN_IN * blocks.clone().max().unwrap_or(0));
         let mut room = wanted.min(blocks.sum());
-        while let Err(error) = memory.grow(room) {
-            if room <= least {
-                return Err(error);
-            }
+        // Other statements need the node's last quarter, and so do the rows that come out.
+        while room > least && (memory.grow(room).is_err() || memory.is_node_short()) {
+            memory.clear();
             room = least.max(room / 2);
         }
+        memory.grow(room - memory.bytes())?;
         while runs.len() > fan_in(&runs, room) {
             runs = merge_pass(&spill, runs, room).await?;
         }
