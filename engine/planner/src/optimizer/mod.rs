@@ -113,10 +113,11 @@ pub(crate) fn optimize(
     bound.queries(&mut add_tables);
     ctes.iter().for_each(add_tables);
     let writes = !matches!(bound, Bound::Query(_) | Bound::CopyTo(..) | Bound::Ddl(..));
-    let calls_writer = needs.iter().any(|need| matches!(need, Need::Call { is_volatile: true }));
+    // Even a stable routine may call one that writes.
+    let calls_routine = needs.iter().any(|need| matches!(need, Need::Call { .. }));
     let options = Options {
         may_write: options.may_write || writes,
-        meets_own_writes: options.meets_own_writes || calls_writer,
+        meets_own_writes: options.meets_own_writes || calls_routine,
         ..options
     };
     let mut planner = Planner::new(next_col, ctes, options, room);
