@@ -181,8 +181,10 @@ fn a_row_that_the_transaction_has_changed_does_not_count_towards_a_limit() {
         create_jobs(&mut one, JOBS[0]).await;
         let (first, delete) = ("ORDER BY due LIMIT 1 FOR UPDATE OF job", "DELETE FROM job WHERE id = 6");
         one.run(&format!("CREATE FUNCTION purge() RETURNS bool LANGUAGE sql AS '{delete}; SELECT true'")).await;
+        one.run("CREATE FUNCTION calm() RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN purge(); END'").await;
         for statement in [
             format!("SELECT FROM job WHERE id <> 6 OR purge() {first}"),
+            format!("SELECT FROM job WHERE id <> 6 OR calm() {first}"),
             format!("WITH gone AS ({delete} RETURNING 1) SELECT FROM job, gone {first}"),
             format!("DECLARE c CURSOR FOR SELECT FROM job {first}; {delete}; FETCH c"),
         ] {
@@ -217,8 +219,8 @@ fn skip_locked_strengthens_the_lock_of_an_updated_row_or_skips_it() {
     scene("", async |_, mut worker, mut sharer| {
         let update = format!("{READ_COMMITTED}; UPDATE t SET n = 1 WHERE id = 1; INSERT INTO t VALUES (2, 0)");
         let share = "SELECT FROM t WHERE id = 1 FOR KEY SHARE NOWAIT";
-        for (keys, inserted) in [("1", 0), ("1, 2", 1)] {
-            let take = format!("SELECT count(*) FROM (SELECT FROM t WHERE id IN ({keys}) FOR UPDATE SKIP LOCKED) s");
+        for (keys, inserted) in [("= 1", 0), ("IN (1, 2)", 1), ("< 3", 1), ("< 2 LIMIT 1", 0)] {
+            let take = format!("SELECT count(*) FROM (SELECT FROM t WHERE id {keys} FOR UPDATE SKIP LOCKED) s");
             sharer.run(&format!("{READ_COMMITTED}; {share}")).await;
             worker.run(&update).await;
             assert_eq!(worker.number(&take).await, inserted, "{keys}");

@@ -179,6 +179,13 @@ impl Transaction {
                 break;
             }
         }
+        if !shows_all(scan.lock) && self.needs_upgrade(scan.lock) {
+            // Own writes have put back the rows that the range has skipped.
+            let keys = Vec::from_iter(pairs.iter().map(|(key, _)| key.to_vec()));
+            for skipped in self.upgrade_written(&keys, scan.lock).await?.into_iter().rev() {
+                pairs.remove(skipped);
+            }
+        }
         let mut page = Page { pairs, resume: (rest.start < rest.end).then_some(rest) };
         if page.pairs.iter().any(|(_, row)| is_wide(row)) {
             self.attach_to_pages(std::slice::from_ref(&scan), std::slice::from_mut(&mut page), columns).await?;
