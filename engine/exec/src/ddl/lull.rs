@@ -6,7 +6,9 @@
 //!   CREATE INDEX CONCURRENTLY    waits for writers at all levels. New ones queue at the gate, so it reopens the gate
 //!                                after a short time, and retries later with a longer time limit
 //! ```
-//! Invariant: the wait only spares transactions a 40001. The change is correct without it, even if a node does not
+//! Both also wait for prepared transactions, which cannot fail any more.
+//!
+//! Invariant: for open transactions, the wait only spares a 40001. The change is correct without it, even if a node does not
 //! answer.
 
 use crate::catalog::store::descriptor_key;

@@ -78,7 +78,7 @@ pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database, for
         Broadcast::EndSessions(database.id).tell(writer.context.client).await;
     }
     // A prepared transaction loses its rows with the database, and can then be ended from any other.
-    writer.context.txn.pass_prepared();
+    writer.context.txn.ignore_prepared();
     drop::drop_silently(writer, &[Object::whole(database.id.0)]).await
 }
 

@@ -7,8 +7,8 @@
 //! A mark stays after its gate opens, for the statements that were planned before the change and reach the gate after
 //! it.
 //!
-//! Invariant: these gates only spare transactions a 40001. Their dependencies on the catalog are checked anyway, so a
-//! mark may be missed or forgotten.
+//! Invariant: these marks only spare open transactions a 40001. Their dependencies on the catalog are checked anyway, so a
+//! mark may be missed or forgotten. Prepared transactions are found by their records.
 
 use super::Sharing;
 use super::gate::{Gate, Gates};

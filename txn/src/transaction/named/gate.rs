@@ -270,8 +270,8 @@ impl Transaction {
     }
 
     /// Lets the transaction close gates without waiting for the prepared transactions inside.
-    pub fn pass_prepared(&mut self) {
-        self.named.passes_prepared = true;
+    pub fn ignore_prepared(&mut self) {
+        self.named.ignores_prepared = true;
     }
 
     /// The prepared transactions inside a gate. They cannot fail any more, so schema changes wait for those of every level.
@@ -289,7 +289,7 @@ impl Transaction {
             let (mut inside, all_answered) = self.client.post(&post(gate)).await;
             inside.retain(|other| *other != self.attempt);
             // A transaction writes its record before it leaves its node, so in this order none is missed.
-            if inside.is_empty() && self.has_lock_rules() && !self.named.passes_prepared {
+            if inside.is_empty() && self.has_lock_rules() && !self.named.ignores_prepared {
                 inside = self.detached_inside(gate).await?;
             }
             if inside.is_empty() {

@@ -41,8 +41,8 @@ pub(super) struct Named {
     holdings: Vec<(Span, Holding)>,
     /// See `Transaction::goes_before_changes`. Each has the number of the last request for a lock until then.
     locked_objects: Option<BTreeMap<u32, u32>>,
-    /// See `Transaction::pass_prepared`.
-    passes_prepared: bool,
+    /// See `Transaction::ignore_prepared`.
+    ignores_prepared: bool,
 }
 
 impl Named {
