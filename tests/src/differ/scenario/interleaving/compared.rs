@@ -15,6 +15,8 @@ use std::time::Duration;
 
 const WAITS_FOR_LOCKER: &str =
     "a statement whose key is taken waits for one that has locked that row for a change which it did not make";
+const BEHIND_WAITER: &str =
+    "after ROLLBACK TO of a stronger lock, PostgreSQL queues a shared lock behind a waiter instead of granting it";
 
 /// Further time for a wait that only Quorate has, since the release of the lock may be on its way to another node.
 const GRACE: Duration = Duration::from_millis(500);
@@ -126,6 +128,7 @@ impl Player<'_> {
         let victims = |all: &[Progress]| Vec::from_iter((0..SESSIONS).filter(|at| all[*at].state() == Some("40P01")));
         let has_waited = match (&victims(expected)[..], &victims(actual)[..]) {
             ([one], [other]) if one != other => return Some(DEADLOCK),
+            _ if !actual[session].waits() && self.is_behind_waiter(session, expected) => return Some(BEHIND_WAITER),
             _ => actual[session].waits() || actual[session].state() == Some("55P03"),
         };
         let (step, expected) = (self.outcome.last_step(session).filter(|_| has_waited)?, &expected[session]);
@@ -134,6 +137,15 @@ impl Player<'_> {
         let rows = step.note("meets ").filter(|_| is_taken && has_locker)?;
         let probe = format!("SELECT FROM {rows} FOR UPDATE NOWAIT");
         (self.postgres.observer.ask(&probe).await.state() == Some("55P03")).then_some(WAITS_FOR_LOCKER)
+    }
+
+    /// Whether a shared lock waits in PostgreSQL only for other waiters, right after a partial rollback.
+    fn is_behind_waiter(&self, session: usize, expected: &[Progress]) -> bool {
+        let says = |session, words| self.outcome.last_step(session).is_some_and(|step| step.sql.contains(words));
+        expected[session].waits()
+            && says(session, " SHARE")
+            && self.beside(session).any(|other| says(other, "ROLLBACK TO"))
+            && self.beside(session).all(|other| expected[other].waits() || !self.postgres.waits_for(session, other))
     }
 
     /// Whether a session's statement may have met a lock of a transaction with a restart.
