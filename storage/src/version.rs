@@ -14,7 +14,8 @@
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
 //!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
 //!                                   CheckedTopN
-//!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues
+//!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
+//!                                   OperationRecords, NewerSchemas
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -115,6 +116,10 @@ pub enum Feature {
     BoundedGets,
     /// Large values that are stored apart from their row.
     LargeValues,
+    /// The records in which transactions keep their operations on published tables.
+    OperationRecords,
+    /// Descriptors and values that use what PostgreSQL 16 to 18 have added.
+    NewerSchemas,
 }
 
 impl Feature {
@@ -155,7 +160,9 @@ impl Feature {
             | Feature::DefaultIsolation
             | Feature::ReservedSpans
             | Feature::BoundedGets
-            | Feature::LargeValues => 6,
+            | Feature::LargeValues
+            | Feature::OperationRecords
+            | Feature::NewerSchemas => 6,
         }
     }
 }
