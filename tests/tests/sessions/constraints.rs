@@ -132,7 +132,34 @@ fn many_deletions_of_parents_keep_their_filters() {
         deleter.run("BEGIN ISOLATION LEVEL REPEATABLE READ").await;
         deleter.run("DO $$BEGIN FOR i IN 2..80 LOOP DELETE FROM t WHERE id = i; END LOOP; END$$").await;
         writer.run("INSERT INTO c VALUES (1)").await;
-        deleter.run("COMMIT").await;
+        assert_eq!(deleter.code("COMMIT").await, "");
+    });
+}
+
+#[test]
+fn the_filter_of_a_deletion_knows_keys_of_every_type() {
+    scene("", async |_, mut deleter, mut writer| {
+        writer.run("CREATE EXTENSION citext; CREATE TYPE tone AS ENUM ('a', 'b'); CREATE TYPE pair AS (n int)").await;
+        writer.run("CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false)").await;
+        for (ty, gone, same, other) in [
+            ("tone", "a", "a", "b"),
+            ("inet", "10.0.0.1", "10.0.0.1", "10.0.0.2"),
+            ("citext", "a", "A", "b"),
+            ("text COLLATE loose", "a", "A", "b"),
+            ("pair", "(1)", "(1)", "(2)"),
+            ("int4range", "[1,2)", "[1,1]", "[2,3)"),
+        ] {
+            for (child, code) in [(other, ""), (same, "40001")] {
+                writer.run(&format!("CREATE TABLE p (k {ty} PRIMARY KEY); CREATE TABLE c (k {ty} REFERENCES p)")).await;
+                writer.run(&format!("INSERT INTO p VALUES ('{gone}'), ('{other}')")).await;
+                deleter.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM p").await;
+                writer.run(&format!("INSERT INTO c VALUES ('{child}')")).await;
+                let delete = format!("DELETE FROM p WHERE k = '{gone}'; COMMIT");
+                assert_eq!(deleter.code(&delete).await, code, "{ty}: {child}");
+                deleter.run("ROLLBACK").await;
+                writer.run("DROP TABLE c, p").await;
+            }
+        }
     });
 }
 

@@ -1,7 +1,7 @@
 //! Filters by which a constraint depends on only some rows of a span that it has read. Leaders apply them at the commit.
 //!
 //! ```text
-//!   KEYS      count, {column id, type OID} ..., hashes in ascending order      rows that have one of some keys
+//!   KEYS      length in bytes, the key's columns, hashes in ascending order    rows that have one of some keys
 //!   OVERLAP   field, type OID, is a network, counts touching, extent           entries of an exclusion constraint
 //! ```
 //! Filters cross the network and are stored with votes, so their form and hash must stay.
@@ -9,6 +9,7 @@
 //! Invariant: a row that could break the constraint passes.
 
 use quorate_function::inverted::{Class, intervals};
+use quorate_planner::catalog::codec::Field;
 use quorate_txn::Extent;
 use quorate_types::{Type, Value, row};
 use std::collections::BTreeSet;
@@ -16,14 +17,23 @@ use std::collections::BTreeSet;
 const KEYS: u32 = 0;
 const OVERLAP: u32 = 1;
 
-/// The filter for rows that have one of `keys` in these columns. It ignores a column whose type a leader cannot know by its OID.
-pub fn with_keys(columns: &[(u32, &Type)], keys: &[Vec<Value>]) -> Option<Vec<u32>> {
-    let plain = |at: usize| columns[at].1.base();
-    let used = Vec::from_iter((0..columns.len()).filter(|at| !plain(*at).has_named()));
-    let mut filter = vec![KEYS, used.len() as u32];
-    filter.extend(used.iter().flat_map(|at| [columns[*at].0, plain(*at).oid()]));
-    filter.extend(BTreeSet::from_iter(keys.iter().map(|key| hash(used.iter().map(|at| &key[*at])))));
-    (!used.is_empty()).then_some(filter)
+/// The columns of a key, as tagged fields. Each has its id, the type that it is stored as, and a type with the collation that decides
+/// which strings are equal, unless their bytes do.
+type KeyColumns = Vec<(u32, (Type, Option<Type>))>;
+
+/// The filter for rows that have one of `keys`. Each column comes with its id, its type, and the type whose collation compares it.
+pub fn with_keys(columns: &[(u32, &Type, &Type)], keys: &[Vec<Value>]) -> Vec<u32> {
+    let described = |(id, ty, compared): &(u32, &Type, &Type)| {
+        // The labels of an enum would only make the filter longer.
+        let stored = if ty.base().labels().is_some() { ty.stored() } else { ty.base() };
+        (*id, (stored.clone(), compared.inexact_collation().map(|collation| Type::Text.collated(collation))))
+    };
+    let (columns, mut bytes): (KeyColumns, _) = (columns.iter().map(described).collect(), Vec::new());
+    columns.write(&mut bytes);
+    let mut filter = vec![KEYS, bytes.len() as u32];
+    filter.extend(bytes.chunks(4).map(|word| word.iter().rev().fold(0, |sum, byte| sum << 8 | u32::from(*byte))));
+    filter.extend(BTreeSet::from_iter(keys.iter().map(|key| hash(&columns, key))));
+    filter
 }
 
 /// The filter for entries in which the [extent](intervals::extent) of a field overlaps `extent`.
@@ -35,15 +45,17 @@ pub fn overlapping((field, ty): (u32, &Type), class: Class, touching: bool, exte
 /// Whether a stored value passes a filter; `None` if either cannot be read.
 pub(super) fn passes(stored: &[u8], filter: &[u32]) -> Option<bool> {
     match *filter {
-        [KEYS, count, ref rest @ ..] => {
-            let (columns, hashes) = rest.split_at_checked(2 * count as usize)?;
+        [KEYS, length, ref rest @ ..] => {
+            let (words, hashes) = rest.split_at_checked(length.div_ceil(4) as usize)?;
+            let bytes = Vec::from_iter(words.iter().flat_map(|word| word.to_le_bytes()).take(length as usize));
+            let columns = KeyColumns::read(&bytes).ok()?;
             let key: Vec<Value> =
-                columns.chunks_exact(2).map(|it| field_of(stored, it[0], it[1])).collect::<Option<_>>()?;
-            Some(hashes.binary_search(&hash(key.iter())).is_ok())
+                columns.iter().map(|(id, (ty, _))| field_of(stored, *id, ty.clone())).collect::<Option<_>>()?;
+            Some(hashes.binary_search(&hash(&columns, &key)).is_ok())
         }
         [OVERLAP, field, oid, is_network, touching, ref extent @ ..] => {
             let class = if is_network == 1 { Class::Network } else { Class::Range };
-            let value = field_of(stored, field, oid).filter(|value| !value.is_null())?;
+            let value = field_of(stored, field, Type::from_oid(oid, -1)?).filter(|value| !value.is_null())?;
             let (low, high) = intervals::extent(class, &value, touching == 1)?;
             Some(Extent { low, high }.overlaps(Extent::from_words(extent)))
         }
@@ -51,15 +63,18 @@ pub(super) fn passes(stored: &[u8], filter: &[u32]) -> Option<bool> {
     }
 }
 
-fn field_of(stored: &[u8], id: u32, oid: u32) -> Option<Value> {
+fn field_of(stored: &[u8], id: u32, ty: Type) -> Option<Value> {
     let mut values = [Value::Null];
-    row::decode_row(stored, &[(id, 0, Type::from_oid(oid, -1)?)], &mut values).ok()?;
+    row::decode_row(stored, &[(id, 0, ty)], &mut values).ok()?;
     values.into_iter().next()
 }
 
 /// FNV-1a of the values as a key, in which equal values have equal bytes.
-fn hash<'v>(values: impl Iterator<Item = &'v Value>) -> u32 {
+fn hash(columns: &KeyColumns, values: &[Value]) -> u32 {
     let mut key = Vec::new();
-    values.for_each(|value| row::encode_key(&mut key, value, false));
+    for ((_, (_, compared)), value) in columns.iter().zip(values) {
+        let sort_key = compared.as_ref().and_then(Type::inexact_collation).map(|collation| collation.key(value));
+        row::encode_key(&mut key, sort_key.as_ref().unwrap_or(value), false);
+    }
     key.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
 }

@@ -324,15 +324,13 @@ fn as_child(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Option<Row> {
 
 /// The changes that matter to a search for the children of `keys` in so many spans of the table itself, which have other rows too.
 fn columns_searched(txn: &Transaction, env: &Env, link: &ForeignKeyLink, keys: &[Row], spans: usize) -> Columns {
-    let is_exact =
-        link.types().all(|(child, parent)| child.inexact_collation().is_none() && parent.inexact_collation().is_none());
     let filtered = || {
-        let columns = link.child_columns.iter().map(|place| &link.child.columns[*place]);
-        let columns = Vec::from_iter(columns.map(|column| (column.id.0, &column.ty)));
+        let ids = link.child_columns.iter().map(|place| link.child.columns[*place].id.0);
+        let columns = Vec::from_iter(ids.zip(link.types()).map(|(id, (child, parent))| (id, child, parent)));
         let keys = Vec::from_iter(keys.iter().filter_map(|key| as_child(env, link, key)));
-        txn.filtering(&read_filter::with_keys(&columns, &keys)?)
+        txn.filtering(&read_filter::with_keys(&columns, &keys))
     };
-    let filters = is_exact && txn.isolation() != Isolation::Serializable && keys.len() * spans <= MAX_FILTERED;
+    let filters = txn.isolation() != Isolation::Serializable && keys.len() * spans <= MAX_FILTERED;
     let of_key = || Some(BTreeSet::from_iter(link.key.columns.iter().map(|column| column.0)).into_iter().collect());
     filters.then(filtered).flatten().or_else(of_key)
 }
