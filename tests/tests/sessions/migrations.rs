@@ -57,6 +57,15 @@ fn repeatable_read_keeps_its_rows_under_a_newer_catalog() {
 }
 
 #[test]
+fn repeatable_read_shows_no_null_for_a_column_that_was_filled_since() {
+    scene("", async |_, mut open, mut other| {
+        open.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await;
+        other.run("ALTER TABLE t ADD luck float8 DEFAULT random(); ALTER TABLE t ALTER luck DROP DEFAULT").await;
+        assert_eq!(open.code("SELECT luck FROM t").await, "40001");
+    });
+}
+
+#[test]
 fn a_new_statement_gets_the_types_of_another_nodes_change() {
     scene("", async |world, mut changer, _| {
         let gateway = world.running(2).unwrap().0.gateway();

@@ -216,6 +216,7 @@ async fn add_column(
             return writer.put_table(table).await;
         }
     }
+    table.columns[place].is_backfilled = (serial.is_some() || fill.is_some()) && writer.context.txn.has_lock_rules();
     writer.put_table(table.clone()).await?;
     let after = TableLayout::new(Arc::new(table.clone()));
     // A default is the statement's own expression, and is evaluated for its role as in any INSERT.

@@ -209,9 +209,11 @@ pub struct Column {
     pub generated: bool,
     /// The column's value in rows that were written before it was added.
     pub missing: super::MissingValue,
+    /// Adding the column wrote a value into each row, which older snapshots lack. Set from cluster version 6 on.
+    pub is_backfilled: bool,
 }
 
-tagged! { struct Column { 1 id, 2 name, 3 ty, 4 nullable, 5 default, 6 identity, 7 hidden, 20 generated, 45 missing } }
+tagged! { struct Column { 1 id, 2 name, 3 ty, 4 nullable, 5 default, 6 identity, 7 hidden, 20 generated, 45 missing, 70 is_backfilled } }
 
 impl Column {
     /// A plain column that may be NULL. [`Table::add_column`] gives it its id.
@@ -227,6 +229,7 @@ impl Column {
             hidden: false,
             generated: false,
             missing: Default::default(),
+            is_backfilled: false,
         }
     }
 

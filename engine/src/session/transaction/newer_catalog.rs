@@ -103,6 +103,7 @@ fn keeps_rows(old: &Table, new: &Table) -> bool {
     let fits = |column: &Column| match old.column(column.id) {
         Some(before) => column.nullable || !before.nullable,
         // A value that was written into each row is newer than S.
+        None if column.is_backfilled => false,
         None => {
             column.missing != Default::default() || column.nullable && column.default.is_none() && !column.generated
         }
