@@ -46,9 +46,12 @@ impl Operands {
 
 /// Refuses a result row that would not fit once it is written out: its columns may all share one large value.
 pub(crate) fn check_row(row: &[Value]) -> Result<()> {
-    let mut budget = Budget::default();
-    row.iter().try_for_each(|value| match weight(value)? {
-        bytes if bytes < LARGE => Ok(()),
-        bytes => budget.grow(bytes),
-    })
+    let mut large = 0usize;
+    for value in row {
+        let bytes = weight(value)?;
+        if bytes >= LARGE {
+            large = large.saturating_add(bytes);
+        }
+    }
+    if large == 0 { Ok(()) } else { Budget::of(large).map(drop) }
 }

@@ -298,7 +298,6 @@ impl Session {
                 block.start = Some(txn.start_id());
                 txn.set_commit_protocol(protocol);
                 let (read_id, view) = (txn.read_id(), block.view.take().unwrap_or_default());
-                let token = txn.token();
                 let _committing = txn.has_writes().then(|| self.job.commit(txn.progress()));
                 match txn.commit().await {
                     Ok(committed) => {
@@ -320,7 +319,7 @@ impl Session {
                         if error.is_ambiguous() {
                             self.state.keeper.needs_fresh_read();
                         }
-                        Err(match token.filter(|_| error.is_ambiguous()) {
+                        Err(match error.is_ambiguous().then(|| txn.token()).flatten() {
                             Some(token) => error.with_txn_token(token.to_string()),
                             None => error,
                         })
