@@ -245,10 +245,9 @@ impl Program {
         self.source.iter().chain(&self.ctes).chain(init).filter_map(|tree| tree.lock()).max()
     }
 
-    /// Whether it has SKIP LOCKED or NOWAIT without LIMIT. The client then decides how many rows it locks away from
-    /// other sessions.
-    pub fn takes_free_rows(&self) -> bool {
-        self.source.as_ref().is_some_and(|tree| tree.takes_free_rows())
+    /// Whether it locks rows only when they are asked for, and goes on past those that others have changed by then.
+    pub fn locks_lazily(&self) -> bool {
+        crate::operator::locks_lazily(self)
     }
 }
 
@@ -300,23 +299,13 @@ impl Tree {
         });
     }
 
-    fn lock(&self) -> Option<LockMode> {
+    pub(crate) fn lock(&self) -> Option<LockMode> {
         let own = match &self.step {
             Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.map(|lock| lock.mode),
             Step::LockRows(locking, _) => locking.marks.iter().map(|mark| mark.lock.mode).max(),
             _ => None,
         };
         self.inputs.iter().filter_map(|input| stack::deeper(|| input.lock())).chain(own).max()
-    }
-
-    fn takes_free_rows(&self) -> bool {
-        let own = match &self.step {
-            Step::Limit(Some(_), ..) => return false,
-            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.or(scan.lock_above),
-            _ => None,
-        };
-        own.is_some_and(|lock| lock.wait != LockWait::Wait)
-            || self.inputs.iter().any(|input| stack::deeper(|| input.takes_free_rows()))
     }
 }
 

@@ -72,6 +72,11 @@ impl Run {
         self.env.nesting.retries_steps = true;
     }
 
+    /// Declares that the caller is a cursor, which now wants `count` more rows.
+    pub fn ask_for(&mut self, count: usize) {
+        self.env.asked_rows = Some(self.returned.saturating_add(count as u64));
+    }
+
     /// Replaces the parameters, as for the fields of each line of COPY.
     pub fn set_params(&mut self, params: Vec<Value>) {
         self.env.set_params(params);
@@ -113,6 +118,9 @@ impl Run {
         if self.env.nesting.has_called() {
             outcome = boxed(|| finish(self, txn, client, outcome)).await;
         }
+        if let Err(error) = &outcome {
+            self.env.rewind_cursors(error);
+        }
         self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
         outcome
     }
@@ -138,7 +146,9 @@ impl Run {
         let Some(operator) = operator else { return Ok(Outcome::Done) };
         match operator.next(&mut context).await? {
             Some(rows) => {
-                rows.iter().try_for_each(|row| crate::eval::operands::check_row(row))?;
+                for row in &rows {
+                    crate::eval::operands::check_row(row)?;
+                }
                 *returned += rows.len() as u64;
                 Ok(Outcome::Rows(rows))
             }

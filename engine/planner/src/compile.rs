@@ -85,7 +85,7 @@ fn make_plan(
             Bound::Query(query) => least.plus(bound.room).provide(|| binder::add_keys(query)),
             _ => (Vec::new(), false),
         };
-        let plan = optimized(bound, least, Options { meets_own_writes: true, ..options }, values, knowledge)?;
+        let plan = optimized(bound, least, Options { is_cursor: true, ..options }, values, knowledge)?;
         let (needs, room) = (plan.needs.clone(), plan.room);
         if !matches!(plan.body, PlanBody::Query(_)) {
             return Err(Error::new(SqlState::INVALID_CURSOR_DEFINITION, "DECLARE CURSOR takes a query"));
@@ -157,8 +157,9 @@ pub fn plan_in_routine<'a>(
     }
     metered(statement, context, || {
         let (mut bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
-        let mut keys = Vec::new();
+        let (mut keys, mut options) = (Vec::new(), options);
         if let (Purpose::Cursor, Bound::Query(query)) = (purpose, &mut bound.bound) {
+            options.is_cursor = true;
             let width = query.columns.len();
             match binder::add_keys(query) {
                 (added, true) => keys = added,

@@ -113,6 +113,13 @@ pub struct Session {
     pub(super) streams: u64,
 }
 
+/// The suspended query of a routine's cursor refers to the state that holds it.
+impl Drop for Session {
+    fn drop(&mut self) {
+        self.state.close_cursor(None);
+    }
+}
+
 impl Session {
     /// A session that has not looked at the database yet: call [`Session::start`] before anything else.
     pub fn new(gateway: Arc<Gateway>, params: StartupParams) -> Session {

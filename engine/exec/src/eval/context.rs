@@ -30,7 +30,12 @@ pub struct Context<'a> {
 impl Context<'_> {
     /// The transaction as the statement's snapshot shows it.
     pub(crate) fn reader(&mut self) -> Reader<'_> {
-        let mut reader = self.txn.reader(self.env.snapshot);
+        self.reader_at(self.env.snapshot)
+    }
+
+    /// The transaction as another snapshot of the statement shows it.
+    pub(crate) fn reader_at(&mut self, snapshot: Option<quorate_txn::Snapshot>) -> Reader<'_> {
+        let mut reader = self.txn.reader(snapshot);
         if matches!(self.program.plan.body, quorate_planner::plan::PlanBody::Query(_)) {
             reader.only_locks();
         }

@@ -133,6 +133,8 @@ pub struct Env {
     pub settings: Arc<Settings>,
     /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
     pub row_by_row: bool,
+    /// For the query of a cursor: the number of its rows that have been asked for so far.
+    pub(crate) asked_rows: Option<u64>,
     /// The statement's position in the stack of routine calls.
     pub(crate) nesting: super::Nesting,
     /// Whether the statement is a transaction of its own.
@@ -235,6 +237,7 @@ impl Env {
             events: Events::default(),
             settings,
             row_by_row: false,
+            asked_rows: None,
             nesting: Default::default(),
             is_alone: false,
             batching: None,

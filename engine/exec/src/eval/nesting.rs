@@ -9,7 +9,7 @@ use crate::eval::{Authority, Env, Facts};
 use crate::settings::Settings;
 use quorate_planner::catalog::{Actor, CatalogNames, CatalogView, SchemaId, SearchPath, TableId};
 use quorate_planner::plan::{Need, Plan};
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result, wants_restart};
 use quorate_types::{TypeContext, Value};
 use std::cell::Cell;
 use std::ops::Range;
@@ -67,6 +67,8 @@ pub struct Nesting {
     pub(crate) awaited: Vec<(usize, Value)>,
     /// For the outermost statement: the state before its first call.
     start: Option<Checkpoint>,
+    /// For the outermost statement: whether routines had cursors open then.
+    has_cursors: bool,
 }
 
 impl Nesting {
@@ -202,8 +204,16 @@ impl Env {
     pub(crate) fn before_call(&mut self) -> Result<()> {
         if self.nesting.depth == 0 && self.nesting.start.is_none() {
             self.nesting.start = Some(Checkpoint::of(&self.facts));
+            self.nesting.has_cursors = self.facts.state.routines.cursors().begin_statement();
         }
         follow(self)
+    }
+
+    /// Undoes the FETCH and CLOSE of the routines of a statement that will start again. Other errors leave them, as in PostgreSQL.
+    pub(crate) fn rewind_cursors(&mut self, error: &Error) {
+        if std::mem::take(&mut self.nesting.has_cursors) && wants_restart(error) {
+            self.facts.state.routines.cursors().restart_statement();
+        }
     }
 }
 

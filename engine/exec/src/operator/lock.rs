@@ -3,7 +3,7 @@
 //! The input has read a row without a lock, so another transaction may have changed it since:
 //!
 //! ```text
-//!   READ COMMITTED    the statement starts again
+//!   READ COMMITTED    the statement starts again, or a cursor goes on as `lazy_lock.rs` says
 //!   REPEATABLE READ   40001
 //!   SERIALIZABLE      the input runs again at a newer S if no row has come out yet, and 40001 otherwise
 //! ```
@@ -16,14 +16,14 @@ use super::scan::{has_moved, hold, lock_request, locks_rows};
 use super::subquery::is_repeatable;
 use super::{BATCH, Operator};
 use crate::Row;
-use crate::catalog::enter_partition;
+use crate::catalog::{enter_partition, relied_spans};
 use crate::eval::{Context, Env};
 use crate::keys::ScanLayout;
 use crate::program::{Step, Tree};
 use bytes::Bytes;
 use quorate_planner::plan::partition::Route;
 use quorate_planner::plan::{LockRows, MarkedLeaf, RowMark, is_identical};
-use quorate_txn::{Error as TxnError, LockWait, Reliance, RetryReason};
+use quorate_txn::{Error as TxnError, LockWait, Reliance, RetryReason, Snapshot};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Value, interrupt, stack};
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,8 +57,14 @@ pub struct LockOperator {
     /// The last lock has failed, because S could not move past a change of a row that was read.
     is_outdated: bool,
     /// This run of the input has given a row that was skipped for its newer version.
-    has_skipped_newer: bool,
+    pub(super) has_skipped_newer: bool,
     has_begun: bool,
+    /// The most rows to lock at once, where a cursor decides that.
+    pub(super) batch: Option<u64>,
+    /// At READ COMMITTED, SKIP LOCKED passes the rows that have changed, and does not start again.
+    pub(super) skips_newer: bool,
+    /// The snapshot of those locks once it has passed such a row. The input keeps its own.
+    lock_snapshot: Option<Snapshot>,
 }
 
 /// Stored rows of one table or partition that are locked together.
@@ -84,7 +90,22 @@ impl LockOperator {
             is_outdated: false,
             has_skipped_newer: false,
             has_begun: false,
+            batch: None,
+            skips_newer: false,
+            lock_snapshot: None,
         }
+    }
+
+    /// Goes back to the beginning of the input.
+    pub(super) fn rewind(&mut self) {
+        *self = LockOperator { wanted: self.wanted, ..LockOperator::new(self.tree.clone()) };
+    }
+
+    /// Takes back rows that came out last, to lock them again.
+    pub(super) fn put_back(&mut self, mut rows: Vec<Row>) {
+        self.returned -= rows.len() as u64;
+        rows.extend(self.rest.by_ref());
+        self.rest = rows.into_iter();
     }
 
     /// See `Operator::expect`.
@@ -104,11 +125,11 @@ impl LockOperator {
         }
         self.in_order = if locking.is_ordered { MOST_IN_ORDER } else { 0 };
         let input = &tree.inputs[0];
-        let mut runs = if is_repeatable(input) && !keeps_rows(input) { MOST_RUNS } else { 1 };
+        let mut runs = if !self.skips_newer && is_repeatable(input) && !keeps_rows(input) { MOST_RUNS } else { 1 };
         loop {
             let stops_at_newer = runs == MOST_RUNS;
             runs -= 1;
-            if let Some(wanted) = self.wanted {
+            if let Some(wanted) = self.wanted.or(self.batch) {
                 self.input.expect(usize::try_from(wanted).unwrap_or(BATCH));
             }
             let saved = if runs > 0 { context.txn.save_reads() } else { None };
@@ -139,9 +160,11 @@ impl LockOperator {
             let most = match self.wanted {
                 Some(wanted) if wanted > self.returned => wanted - self.returned,
                 Some(wanted) => on_demand(self.returned - wanted),
+                None if self.batch.is_some() => u64::MAX,
                 None if context.env.row_by_row && locking.marks[0].lock.must_hold => on_demand(self.returned),
                 None => u64::MAX,
             };
+            let most = self.batch.map_or(most, |batch| batch.min(most));
             let mut rows: Vec<Option<Row>> =
                 self.rest.by_ref().take(most.min(BATCH as u64) as usize).map(Some).collect();
             for (mark, layouts) in locking.marks.iter().zip(layouts) {
@@ -221,9 +244,15 @@ impl LockOperator {
         }
         let mut done = 0;
         while done < group.keys.len() {
-            let values = context.reader().get_part(&group.keys[done..], lock_request(scan.lock), &layout.used).await;
+            let keys = &group.keys[done..];
+            let snapshot = self.lock_snapshot.filter(|_| scan.skips_locked()).or(context.env.snapshot);
+            let values = context.reader_at(snapshot).get_part(keys, lock_request(scan.lock), &layout.used).await;
+            if self.skips_newer && scan.skips_locked() && matches!(values, Err(TxnError::RestartStatement)) {
+                self.lock_snapshot = Some(renewed(snapshot, context).await?);
+                continue;
+            }
             self.is_outdated = matches!(values, Err(TxnError::Retry(RetryReason::ReadConflict)));
-            let may_differ = scan.skips_locked() && has_moved(context);
+            let may_differ = scan.skips_locked() && (self.lock_snapshot.is_some() || has_moved(context));
             for value in values? {
                 let (key, places) = (&group.keys[done], &group.rows[done]);
                 done += 1;
@@ -242,6 +271,26 @@ impl LockOperator {
         }
         Ok(())
     }
+}
+
+/// A snapshot of the running query, moved past all commits so far.
+pub(super) async fn renewed(snapshot: Option<Snapshot>, context: &mut Context<'_>) -> Result<Snapshot> {
+    let snapshot = snapshot.ok_or_else(|| Error::internal("a query that locks rows has no snapshot"))?;
+    let relied = relied_spans(&context.program.plan);
+    Ok(context.txn.renew_snapshot(snapshot, &relied).await?)
+}
+
+/// The keys of the stored rows that are locked for `row`.
+pub(super) fn locked_keys(tree: &Tree, row: &[Value], env: &Env) -> Result<Vec<Vec<u8>>> {
+    let Step::LockRows(locking, layouts) = &tree.step else { return Ok(Vec::new()) };
+    let mut keys = Vec::with_capacity(layouts.len());
+    for (mark, layouts) in locking.marks.iter().zip(layouts) {
+        if !row[mark.witness].is_null() {
+            let leaf = leaf_of(&mark.route, row, env)?;
+            keys.push(key_of(&mark.leaves[leaf], &layouts[leaf], row));
+        }
+    }
+    Ok(keys)
 }
 
 fn leaf_of(mut route: &Route, row: &[Value], env: &Env) -> Result<usize> {
@@ -270,7 +319,7 @@ fn differs(leaf: &MarkedLeaf, layout: &ScanLayout, stored: &Bytes, row: &[Value]
 }
 
 /// Whether rows that a tree reads outlive its operators, so that a second run would not read them again.
-fn keeps_rows(tree: &Tree) -> bool {
+pub(super) fn keeps_rows(tree: &Tree) -> bool {
     matches!(tree.step, Step::CteScan(_) | Step::Probe(..) | Step::HashJoin { reuse: true, .. })
         || tree.inputs.iter().any(|input| stack::deeper(|| keeps_rows(input)))
 }

@@ -68,7 +68,7 @@ impl Machine<'_, '_> {
                 format!("cannot {} while a subtransaction is active", if commits { "commit" } else { "roll back" });
             return Err(Error::new(SqlState::INVALID_TRANSACTION_TERMINATION, message));
         }
-        self.hold_loops()?;
+        self.hold_loops().await?;
         if let Some(start) = self.frame.start.take().filter(|_| !commits) {
             self.roll_back(*start).await?;
         }

@@ -1,10 +1,11 @@
 //! The cursors of PL/pgSQL. They belong to the transaction, so one routine may open what another, or the client, reads.
-//! OPEN reads all rows.
 
 use super::assign::fields_of;
+use super::invocation::Host;
 use super::machine::Machine;
 use super::portal::Portal;
 use crate::Row;
+use crate::eval::Env;
 use crate::memory::LISTED;
 use crate::session_call::SessionState;
 use quorate_planner::parser::Direction;
@@ -14,21 +15,29 @@ use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Bytes of a cursor beside its name, columns and rows.
 const CURSOR_BYTES: usize = 512;
 
-/// The open cursors, by name.
+/// The open cursors of a transaction.
 #[derive(Default)]
 pub(crate) struct Cursors {
-    open: BTreeMap<String, Cursor>,
+    open: OpenCursors,
+    /// Those that were open before the first call of the outermost statement.
+    before: Option<OpenCursors>,
     /// The number of cursors that were ever opened.
     opened: u64,
 }
 
+/// Cursors by name, with their positions. A change copies them while a statement keeps the earlier ones for its restart.
+#[derive(Clone, Default, quorate_derive::SendSync)]
+pub(super) struct OpenCursors(Arc<BTreeMap<String, Cursor>>);
+
+#[derive(Clone)]
 struct Cursor {
     number: u64,
-    portal: Portal,
+    portal: Arc<Portal>,
     /// The number of the current row: 0 before the first, and the row count plus one after the last.
     position: i64,
 }
@@ -40,36 +49,84 @@ impl Cursors {
 
     pub(crate) fn close_since(&mut self, mark: u64) {
         if mark < self.opened {
-            self.open.retain(|_, cursor| cursor.number <= mark);
+            self.change().retain(|_, cursor| cursor.number <= mark);
+        }
+    }
+
+    pub(super) fn close_all(&mut self) {
+        if self.opened > 0 {
+            self.before = None;
+            self.change().clear();
+        }
+    }
+
+    /// Remembers the open cursors for a restart of the outermost statement. Returns whether there are any.
+    pub(crate) fn begin_statement(&mut self) -> bool {
+        self.before = self.save();
+        self.before.is_some()
+    }
+
+    pub(crate) fn restart_statement(&mut self) {
+        let before = self.before.take();
+        self.restore(before);
+    }
+
+    /// The open cursors, if there are any.
+    pub(super) fn save(&self) -> Option<OpenCursors> {
+        (!self.open.0.is_empty()).then(|| self.open.clone())
+    }
+
+    pub(super) fn restore(&mut self, saved: Option<OpenCursors>) {
+        if let Some(saved) = saved {
+            self.open = saved;
+        }
+    }
+
+    fn get(&self, name: &str) -> Option<Cursor> {
+        self.open.0.get(name).cloned()
+    }
+
+    fn change(&mut self) -> &mut BTreeMap<String, Cursor> {
+        Arc::make_mut(&mut self.open.0)
+    }
+
+    /// Keeps the position of a cursor that has moved, unless its own query has closed it.
+    fn moved(&mut self, name: &str, cursor: &Cursor) {
+        if let Some(known) = self.change().get_mut(name).filter(|known| known.number == cursor.number) {
+            known.position = cursor.position;
         }
     }
 }
 
 impl Cursor {
-    /// Moves; returns the number of rows that it has passed or landed on.
-    fn go(&mut self, direction: Direction, txn: Option<&Transaction>) -> Result<u64> {
+    /// The number of rows that must be fetched before a move.
+    fn reach(&self, direction: Direction) -> usize {
         let furthest = match direction {
             Direction::Rows(rows) | Direction::Relative(rows) => self.position.saturating_add(rows).max(0),
             Direction::Absolute(row) if row < 0 => i64::MAX,
             Direction::Absolute(row) => row,
         };
-        self.portal.fetch_up_to(usize::try_from(furthest).unwrap_or(usize::MAX), txn)?;
-        let (before, count) = (self.position, self.portal.rows.len() as i64);
+        usize::try_from(furthest).unwrap_or(usize::MAX)
+    }
+
+    /// Moves among the fetched rows; returns the number of rows that it has passed or landed on.
+    fn go(&mut self, direction: Direction) -> u64 {
+        let (before, count) = (self.position, self.portal.rows().len() as i64);
         self.position = match direction {
             Direction::Rows(rows) | Direction::Relative(rows) => before.saturating_add(rows),
             Direction::Absolute(row) if row < 0 => row + count + 1,
             Direction::Absolute(row) => row,
         }
         .clamp(0, count + 1);
-        Ok(match direction {
+        match direction {
             Direction::Rows(rows) if rows > 0 => (self.position.min(count) - before).max(0) as u64,
             Direction::Rows(rows) if rows < 0 => (before - self.position.max(1)).max(0) as u64,
-            _ => u64::from(self.current().is_some()),
-        })
+            _ => u64::from((1..=count).contains(&self.position)),
+        }
     }
 
-    fn current(&self) -> Option<&Row> {
-        self.portal.rows.get(usize::try_from(self.position - 1).ok()?)
+    fn current(&self) -> Option<Row> {
+        self.portal.rows().get(usize::try_from(self.position - 1).ok()?).cloned()
     }
 }
 
@@ -77,26 +134,43 @@ impl SessionState {
     /// The columns of a cursor that a routine has opened.
     pub fn cursor_columns(&self, name: &str) -> Option<Vec<OutputColumn>> {
         let column = |(name, ty): &(String, Type)| OutputColumn { name: name.clone(), ty: ty.clone(), origin: None };
-        self.routines.cursors().open.get(name).map(|cursor| fields_of(&cursor.portal.ty).iter().map(column).collect())
+        self.routines.cursors().get(name).map(|cursor| fields_of(&cursor.portal.ty).iter().map(column).collect())
     }
 
-    /// The client's FETCH from such a cursor.
-    pub fn fetch(&self, name: &str, direction: Direction, txn: Option<&Transaction>) -> Result<Option<Vec<Row>>> {
-        let mut cursors = self.routines.cursors();
-        let Some(cursor) = cursors.open.get_mut(name) else { return Ok(None) };
-        let (before, count) = (cursor.position as usize, cursor.go(direction, txn)? as usize);
-        Ok(Some(match direction {
-            Direction::Rows(rows) if rows > 0 => cursor.portal.rows.iter().skip(before).take(count).cloned().collect(),
-            Direction::Rows(rows) if rows < 0 => {
-                cursor.portal.rows[..before.saturating_sub(1)].iter().rev().take(count).cloned().collect()
+    /// The client's FETCH from such a cursor. `env` receives the effects of the cursor's query.
+    ///
+    /// # Errors
+    /// 34000 if there is no such cursor, and those of its query.
+    #[crate::boxed]
+    pub async fn fetch(
+        &self,
+        name: &str,
+        direction: Direction,
+        txn: &mut Transaction,
+        env: &mut Env,
+    ) -> Result<Vec<Row>> {
+        let mut cursor = self.routines.cursors().get(name).ok_or_else(|| unknown(name))?;
+        let mut host = Host { txn: Some(txn), client: &self.client };
+        cursor.portal.fetch_up_to(cursor.reach(direction), &mut host, env).await?;
+        let (before, count) = (cursor.position as usize, cursor.go(direction) as usize);
+        self.routines.cursors().moved(name, &cursor);
+        let rows = match direction {
+            Direction::Rows(rows) if rows > 0 => {
+                cursor.portal.rows().iter().skip(before).take(count).cloned().collect()
             }
-            _ => cursor.current().cloned().into_iter().collect(),
-        }))
+            Direction::Rows(rows) if rows < 0 => {
+                cursor.portal.rows()[..before.saturating_sub(1)].iter().rev().take(count).cloned().collect()
+            }
+            _ => cursor.current().into_iter().collect(),
+        };
+        Ok(rows)
     }
 
     /// The client's CLOSE of such a cursor, or of all. Returns whether there was any.
     pub fn close_cursor(&self, name: Option<&str>) -> bool {
-        let open = &mut self.routines.cursors().open;
+        let mut cursors = self.routines.cursors();
+        cursors.before = None;
+        let open = cursors.change();
         let before = open.len();
         open.retain(|known, _| name.is_some_and(|name| name != known));
         open.len() < before
@@ -121,18 +195,18 @@ impl Machine<'_, '_> {
                 format!("variable \"{}\" must be of type cursor or refcursor", self.instance.code.variables[slot].name);
             return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
         }
-        let mut portal = self.all_rows(source).await?;
+        let portal = Arc::new(self.open_portal(source).await?);
         let state = self.env.facts.state.clone();
         let mut cursors = state.routines.cursors();
         let number = cursors.opened + 1;
         let name = self.cursor_name(slot).unwrap_or_else(|_| format!("<unnamed portal {number}>"));
-        if cursors.open.contains_key(&name) {
+        if cursors.get(&name).is_some() {
             return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already in use")));
         }
-        portal.memory.grow(CURSOR_BYTES + name.len() + fields_of(&portal.ty).len() * LISTED)?;
+        portal.charge(CURSOR_BYTES + name.len() + fields_of(&portal.ty).len() * LISTED)?;
         self.set(slot, Value::text(name.as_str()))?;
         cursors.opened = number;
-        cursors.open.insert(name, Cursor { number, portal, position: 0 });
+        cursors.change().insert(name, Cursor { number, portal, position: 0 });
         Ok(())
     }
 
@@ -151,18 +225,17 @@ impl Machine<'_, '_> {
             *number *= count;
         }
         let (name, state) = (self.cursor_name(slot)?, self.env.facts.state.clone());
-        let (passed, row, ty) = {
-            let mut cursors = state.routines.cursors();
-            let cursor = cursors.open.get_mut(&name).ok_or_else(|| unknown(&name))?;
-            (cursor.go(direction, self.host.txn.as_deref())?, cursor.current().cloned(), cursor.portal.ty.clone())
-        };
+        let mut cursor = state.routines.cursors().get(&name).ok_or_else(|| unknown(&name))?;
+        self.fill(&cursor.portal, cursor.reach(direction)).await?;
+        let passed = cursor.go(direction);
+        state.routines.cursors().moved(&name, &cursor);
         self.frame.row_count = passed;
         self.set_found(passed > 0);
-        self.store_row(targets, row, &ty)
+        self.store_row(targets, cursor.current(), &cursor.portal.ty)
     }
 
     pub(super) fn close_cursor(&mut self, slot: usize) -> Result<()> {
         let name = self.cursor_name(slot)?;
-        self.env.facts.state.routines.cursors().open.remove(&name).map(drop).ok_or_else(|| unknown(&name))
+        self.env.facts.state.routines.cursors().change().remove(&name).map(drop).ok_or_else(|| unknown(&name))
     }
 }

@@ -33,7 +33,7 @@ pub struct Routines {
 impl Routines {
     /// Closes the cursors.
     pub fn end_transaction(&self) {
-        self.cursors().close_since(0);
+        self.cursors().close_all();
     }
 
     pub(crate) fn cursors(&self) -> MutexGuard<'_, Cursors> {

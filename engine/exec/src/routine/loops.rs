@@ -1,10 +1,10 @@
-//! FOR and FOREACH. A loop over a query has all its rows before the first round (`portal.rs`).
+//! FOR and FOREACH. A loop over a query takes its rows from a portal (`portal.rs`).
 
 use super::assign::{is_row, row_type_of};
 use super::machine::Machine;
 use super::portal::Portal;
 use crate::memory::hold::Hold;
-use quorate_planner::parser::plpgsql::{Iteration, SqlId, Target};
+use quorate_planner::parser::plpgsql::{Iteration, Op, SqlId, Target};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -29,7 +29,6 @@ enum Items {
         step: i64,
     },
     Rows {
-        /// Shared only after a COMMIT or ROLLBACK, when all rows are fetched.
         portal: Arc<Portal>,
         prefetches: bool,
     },
@@ -58,7 +57,7 @@ impl Machine<'_, '_> {
             }
             Iteration::Rows(source) | Iteration::Cursor(source) => {
                 let prefetches = matches!(iteration, Iteration::Rows(_)) && !self.may_end_transaction();
-                Items::Rows { portal: Arc::new(self.all_rows(source).await?), prefetches }
+                Items::Rows { portal: Arc::new(self.open_portal(source).await?), prefetches }
             }
             Iteration::Elements(array, slice) => {
                 let (value, ty) = self.value(*array).await?;
@@ -88,20 +87,23 @@ impl Machine<'_, '_> {
         Some(true)
     }
 
+    /// The portal of a loop that must fetch before its next round, with the number of rows that it then needs.
+    pub(super) fn due_fetch(&self, number: usize) -> Option<(Arc<Portal>, usize)> {
+        let Some(Loop { items: Items::Rows { portal, prefetches }, rounds, .. }) = &self.frame.loops[number] else {
+            return None;
+        };
+        let more = if *prefetches { PREFETCHED[usize::from(*rounds > 0)] } else { 1 };
+        portal.lacks(rounds + 1).then(|| (portal.clone(), rounds + more))
+    }
+
     /// Assigns the next item; false after the last.
     pub(super) fn next_item(&mut self, number: usize, targets: &[Target]) -> Result<bool> {
         let Some(Loop { items, rounds, .. }) = &mut self.frame.loops[number] else { return Ok(false) };
         let round = *rounds;
         match items {
             Items::Range { .. } => return Ok(self.next_number(number, targets) == Some(true)),
-            Items::Rows { portal, prefetches } => {
-                if portal.lacks(round)
-                    && let Some(portal) = Arc::get_mut(portal)
-                {
-                    let more = if *prefetches { PREFETCHED[round.min(1)] } else { 1 };
-                    portal.fetch_up_to(round + more, self.host.txn.as_deref())?;
-                }
-                let (row, ty) = (portal.rows.get(round).cloned(), portal.ty.clone());
+            Items::Rows { portal, .. } => {
+                let (row, ty) = (portal.rows().get(round).cloned(), portal.ty.clone());
                 let goes_on = row.is_some();
                 *rounds += usize::from(goes_on);
                 // Without any row the targets become NULL; after the last they keep it.
@@ -134,12 +136,20 @@ impl Machine<'_, '_> {
     }
 
     /// Fetches the remaining rows of the running loops, which outlive their transaction.
-    pub(super) fn hold_loops(&mut self) -> Result<()> {
-        for running in self.frame.loops.iter_mut().flatten() {
-            if let Items::Rows { portal, .. } = &mut running.items
-                && let Some(portal) = Arc::get_mut(portal)
-            {
-                portal.fetch_up_to(usize::MAX, self.host.txn.as_deref())?;
+    pub(super) async fn hold_loops(&mut self) -> Result<()> {
+        let is_open = |running: &Loop| matches!(&running.items, Items::Rows { portal, .. } if portal.lacks(usize::MAX));
+        if !self.frame.loops.iter().flatten().any(is_open) {
+            return Ok(());
+        }
+        let instance = self.instance;
+        for (at, step) in instance.code.steps.iter().enumerate() {
+            let Op::Next { number, exit, .. } = step.op else { continue };
+            if !(at..=exit).contains(&self.frame.next) {
+                // An exception or the EXIT of an outer block has left it.
+                self.frame.loops[number] = None;
+            } else if let Some(Loop { items: Items::Rows { portal, .. }, .. }) = &self.frame.loops[number] {
+                let portal = portal.clone();
+                self.fill(&portal, usize::MAX).await?;
             }
         }
         Ok(())

@@ -181,6 +181,9 @@ impl Machine<'_, '_> {
                 self.store(&Target { slot: *slot, field: None }, value, &ty)?;
             }
             Op::Next { number, targets, exit } => {
+                if let Some((portal, count)) = self.due_fetch(*number) {
+                    boxed(|| self.fill(&portal, count)).await?;
+                }
                 if !self.next_item(*number, targets)? {
                     self.jump(*exit);
                 }

@@ -1,47 +1,129 @@
-//! The rows of a cursor or FOR loop. They are all read and locked at once, but a locked row that the transaction changes before
-//! it is fetched is left out, as in PostgreSQL.
+//! The rows of a cursor or FOR loop.
+//!
+//! A query that locks rows runs as they are fetched, as in PostgreSQL. Any other is read at once, and so is one that cannot be suspended;
+//! a row that such a query has locked is left out if the transaction changes it before it is fetched.
 
 use super::assign::fields_of;
+use super::invocation::Host;
 use super::statement::Done;
 use crate::Row;
+use crate::eval::{Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
-use quorate_txn::Transaction;
-use quorate_types::error::Result;
+use crate::run::{Outcome, Run};
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
+use quorate_txn::{Error as TxnError, RetryReason};
+use quorate_types::error::{Error, Result, SqlState, wants_restart};
 use quorate_types::{Type, interrupt};
 
+#[derive(quorate_derive::SendSync)]
 pub(super) struct Portal {
     pub ty: Type,
+    /// Only one statement of a session runs at a time, so nobody waits for this lock.
+    state: Mutex<State>,
+}
+
+struct State {
     /// The rows that are fetched.
-    pub rows: Vec<Row>,
-    /// The other rows, each followed by its keys.
-    pending: Option<(std::vec::IntoIter<Row>, Box<LockedRows>)>,
-    pub memory: MemoryCharge,
+    rows: Vec<Row>,
+    rest: Rest,
+    memory: MemoryCharge,
+}
+
+/// The rows of a statement that are not fetched yet. Each is followed by its keys.
+#[derive(Default)]
+pub(super) enum Rest {
+    #[default]
+    None,
+    Locked(Box<(std::vec::IntoIter<Row>, LockedRows)>),
+    Query(Box<Run>),
+    /// A fetch is running, or has failed.
+    Taken,
+    /// A fetch has asked for a restart, which cannot bring back the query of an earlier statement.
+    Outdated,
 }
 
 impl Portal {
-    pub(super) fn new(ty: Type, Done { mut rows, memory, locked, .. }: Done) -> Portal {
-        let pending = locked.map(|locked| (std::mem::take(&mut rows).into_iter(), locked));
+    pub(super) fn new(ty: Type, Done { mut rows, memory, rest, .. }: Done) -> Portal {
         rows.iter_mut().for_each(|row| row.truncate(fields_of(&ty).len()));
-        Portal { ty, rows, pending, memory }
+        Portal { ty, state: Mutex::new(State { rows, rest, memory }) }
     }
 
-    /// Whether the row at this index may exist, but is not fetched.
-    pub(super) fn lacks(&self, index: usize) -> bool {
-        self.pending.is_some() && index >= self.rows.len()
+    /// The rows that are fetched.
+    pub(super) fn rows(&self) -> MappedMutexGuard<'_, Vec<Row>> {
+        MutexGuard::map(self.state.lock(), |state| &mut state.rows)
     }
 
-    /// Fetches until there are `count` rows, or no more.
-    pub(super) fn fetch_up_to(&mut self, count: usize, txn: Option<&Transaction>) -> Result<()> {
-        let Some((pending, locked)) = &mut self.pending else { return Ok(()) };
-        while self.rows.len() < count {
-            interrupt::spend(1)?;
-            let Some(mut row) = pending.next() else { break };
-            if !txn.map_or(Ok(false), |txn| locked.are_changed(txn, &row))? {
-                row.truncate(fields_of(&self.ty).len());
-                self.rows.push(row);
+    pub(super) fn charge(&self, bytes: usize) -> Result<()> {
+        self.state.lock().memory.grow(bytes)
+    }
+
+    /// Whether it has fetched fewer than `count` rows, and may have more.
+    pub(super) fn lacks(&self, count: usize) -> bool {
+        let state = self.state.lock();
+        state.rows.len() < count && !matches!(state.rest, Rest::None)
+    }
+
+    /// Fetches inside `env` until there are `count` rows, or no more.
+    #[crate::boxed]
+    pub(super) async fn fetch_up_to(&self, count: usize, host: &mut Host<'_>, env: &mut Env) -> Result<()> {
+        while self.lacks(count) {
+            let wanted = count - self.rows().len();
+            let mut rest = std::mem::replace(&mut self.state.lock().rest, Rest::Taken);
+            let fetched = rest.next(wanted, host, env).await;
+            let state = &mut *self.state.lock();
+            if fetched.as_ref().is_err_and(wants_restart) || matches!(rest, Rest::Outdated) {
+                state.rest = Rest::Outdated;
             }
+            let Some(mut rows) = fetched? else {
+                state.rest = Rest::None;
+                break;
+            };
+            rows.iter_mut().for_each(|row| row.truncate(fields_of(&self.ty).len()));
+            if matches!(rest, Rest::Query(_)) {
+                state.memory.charge_rows(&rows)?;
+            }
+            state.rows.append(&mut rows);
+            state.rest = rest;
         }
         Ok(())
+    }
+}
+
+impl Rest {
+    /// The next rows for a caller that wants `count`; `None` at the end.
+    async fn next(&mut self, count: usize, host: &mut Host<'_>, env: &mut Env) -> Result<Option<Vec<Row>>> {
+        match (self, host.txn.as_deref_mut()) {
+            (Rest::None, _) => Ok(None),
+            (Rest::Locked(locked), txn) => {
+                let (rows, locked) = &mut **locked;
+                for row in rows {
+                    interrupt::spend(1)?;
+                    if !txn.as_ref().map_or(Ok(false), |txn| locked.are_changed(txn, &row))? {
+                        return Ok(Some(vec![row]));
+                    }
+                }
+                Ok(None)
+            }
+            (Rest::Query(run), Some(txn)) => {
+                // The query keeps the settings of its OPEN: it may run with rights that the fetching code lacks.
+                nesting::follow(env)?;
+                let settings = env.effects.get_mut().nested.settings.take();
+                run.ask_for(count);
+                env.exchange(run.env_mut());
+                let outcome = run.next(txn, host.client).await;
+                env.exchange(run.env_mut());
+                let nested = &mut env.effects.get_mut().nested;
+                nested.settings = nested.settings.take().or(settings);
+                let rows = if let Outcome::Rows(rows) = outcome? { Some(rows) } else { None };
+                nesting::follow(env).map(|()| rows)
+            }
+            (Rest::Query(_), None) => Err(Error::unsupported(
+                "a cursor that locks rows cannot be fetched here",
+                "In an index, a generated column, a partition key or the SFUNC of an aggregate, a function can only compute.",
+            )),
+            (Rest::Taken, _) => Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "portal cannot be run")),
+            (Rest::Outdated, _) => Err(TxnError::Retry(RetryReason::ReadConflict).into()),
+        }
     }
 }

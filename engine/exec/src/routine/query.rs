@@ -214,12 +214,21 @@ impl Machine<'_, '_> {
         }
     }
 
-    /// All rows of the statement of a cursor or loop.
-    pub(super) async fn all_rows(&mut self, source: &Source) -> Result<Portal> {
+    /// Begins the statement of a cursor or loop.
+    pub(super) async fn open_portal(&mut self, source: &Source) -> Result<Portal> {
         let (planned, done) = self.query(source, Purpose::Cursor, |_| usize::MAX).await?;
         let no_rows =
             || Error::new(SqlState::INVALID_CURSOR_DEFINITION, "cannot open a statement without rows as cursor");
         Ok(Portal::new(planned.row.clone().ok_or_else(no_rows)?, done))
+    }
+
+    /// Fetches from a portal until it has `count` rows, or no more.
+    pub(super) async fn fill(&mut self, portal: &Portal, count: usize) -> Result<()> {
+        if portal.lacks(count) {
+            self.may_go_on()?;
+            portal.fetch_up_to(count, &mut self.host, self.env).await?;
+        }
+        Ok(())
     }
 
     /// The step of a statement; the result of the routine, if that is its rows.

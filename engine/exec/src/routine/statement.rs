@@ -2,6 +2,7 @@
 
 use super::instance::Validity;
 use super::invocation::Host;
+use super::portal::Rest;
 use crate::Row;
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{closed_table, gates, lock_tables, relied_ids, relied_spans};
@@ -72,6 +73,8 @@ pub(super) struct Compiled {
     has_tables: bool,
     /// See [`compile::RoutinePlan::keys`].
     keys: Vec<(TableId, usize)>,
+    /// It is the query of a cursor or loop, and runs as its rows are fetched.
+    is_lazy: bool,
 }
 
 impl Drop for Planned {
@@ -87,8 +90,8 @@ pub(super) struct Done {
     pub rows: Vec<Row>,
     pub count: u64,
     pub memory: MemoryCharge,
-    /// For the query of a cursor that locks.
-    pub locked: Option<Box<LockedRows>>,
+    /// For the query of a cursor that locks, in place of `rows`.
+    pub rest: Rest,
 }
 
 /// Plans a statement for variables of these types, and checks the rights that it needs.
@@ -124,7 +127,7 @@ pub(super) fn plan(
         if env.settings.derived().refuses_policies {
             plan.needs.refuse_policies(&env.facts.catalog)?;
         }
-        Ok((Work::Program(compiled(plan, keys)?), value))
+        Ok((Work::Program(compiled(plan, keys, purpose)?), value))
     })?;
     let plan = if let Work::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
     let row = plan.and_then(|plan| plan.columns.as_ref()).map(|columns| {
@@ -172,7 +175,7 @@ fn only_alone(what: &str) -> Error {
     Error::unsupported(format!("{what} cannot be executed from a function"), "Send it by itself.")
 }
 
-fn compiled(plan: Plan, keys: Vec<(TableId, usize)>) -> Result<Compiled> {
+fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, purpose: Purpose) -> Result<Compiled> {
     if matches!(&plan.body, PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::DropDatabase { .. } | Ddl::CreateDatabase { .. }))
     {
         return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, only_alone(plan.tag).message().to_owned()));
@@ -192,7 +195,10 @@ fn compiled(plan: Plan, keys: Vec<(TableId, usize)>) -> Result<Compiled> {
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
         _ => Some(program.plan.tag),
     };
-    Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables, keys })
+    // A volatile routine may change the catalog, which the plan of a suspended query no longer follows.
+    let is_lazy =
+        is_query && matches!(purpose, Purpose::Cursor) && !program.calls.may_write() && program.locks_lazily();
+    Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables, keys, is_lazy })
 }
 
 impl Planned {
@@ -246,8 +252,12 @@ pub(super) async fn run(
     {
         return run_as_step((txn, host.client), env, planned, params, most).await;
     }
-    let mut done =
-        Done { rows: Vec::new(), count: 0, locked: None, memory: env.facts.memory.reserve("the rows of a routine") };
+    let mut done = Done {
+        rows: Vec::new(),
+        count: 0,
+        rest: Rest::None,
+        memory: env.facts.memory.reserve("the rows of a routine"),
+    };
     let compiled = match &planned.work {
         Work::Program(compiled) => compiled,
         other => return boxed(|| run_unplanned(host, env, other)).await.map(|()| done),
@@ -275,6 +285,14 @@ pub(super) async fn run(
     if txn.is_changing_catalog() && is_redefined(txn, env, &compiled.program.plan)? {
         run.env_mut().snapshot = None;
     }
+    if compiled.is_lazy {
+        txn.fix_start().await?;
+        txn.keep_snapshot();
+        let own = run.env_mut();
+        (own.snapshot, own.row_by_row) = (Some(txn.snapshot()), true);
+        done.rest = Rest::Query(Box::new(run));
+        return Ok(done);
+    }
     env.exchange(run.env_mut());
     let result = match &compiled.program.plan.body {
         PlanBody::Ddl(ddl) => boxed(|| define(&mut run, txn, host.client, ddl, &mut done)).await,
@@ -285,8 +303,10 @@ pub(super) async fn run(
     };
     env.exchange(run.env_mut());
     result?;
-    if !compiled.keys.is_empty() {
-        done.locked = LockedRows::of(&compiled.keys, &run).map(Box::new);
+    if !compiled.keys.is_empty()
+        && let Some(locked) = LockedRows::of(&compiled.keys, &run)
+    {
+        done.rest = Rest::Locked(Box::new((std::mem::take(&mut done.rows).into_iter(), locked)));
     }
     nesting::follow(env).map(|()| done)
 }
@@ -301,11 +321,13 @@ async fn run_as_step(
     most: usize,
 ) -> Result<Done> {
     let mut retry = StepRetry::begin(txn, env).await?;
+    let cursors = env.facts.state.routines.cursors().save();
     loop {
         let done = run(&mut Host { txn: Some(&mut *txn), client }, env, planned, params.clone(), most).await;
         if !retry.goes_again(txn, env, done.as_ref().err()).await? {
             return done;
         }
+        env.facts.state.routines.cursors().restore(cursors.clone());
     }
 }
 

@@ -4,7 +4,8 @@
 //!   Limit ── LockRows ── Sort ── Join ── Scan      in general: the rows carry their keys up to LockRows
 //!   Limit ── Scan with Lock                        where no operator drops or reorders the scan's rows
 //! ```
-//! The second form saves a request, and reads the newest version of a row in the first place.
+//! The second form saves a request, and reads the newest version of a row in the first place. It cannot go on past a newer row at
+//! READ COMMITTED, so a query that is fetched bit by bit has the first.
 //!
 //! Invariant: both forms lock the same rows.
 
@@ -59,12 +60,13 @@ impl Planner {
         let mut below =
             Want { limit, expected: self.rows_read(want), skipped: 0.0, ..want.clone() }.and_exprs(&condition);
         let carried = self.carried(&tables, (&input, &conjuncts), want);
-        let may_push = tables.len() == 1 && condition.is_none();
+        let is_lazy = self.options.is_cursor || skips && want.limit.is_none();
+        let may_push = tables.len() == 1 && condition.is_none() && !self.options.is_cursor;
         // A scan that locks by itself need not decode the carried columns.
         if may_push && !carried.is_subset(&below.columns) && is_plain(&input) && !conjuncts.iter().any(has_subquery) {
             let (mut built, rules) =
                 self.on_trial(|planner| planner.build(input.clone(), conjuncts.clone(), &below))?;
-            if lock_in_scans(&mut built, want) {
+            if lock_in_scans(&mut built, want, is_lazy) {
                 self.fired = self.fired.union(rules);
                 return Ok(built);
             }
@@ -72,7 +74,7 @@ impl Planner {
         below.columns.extend(&carried);
         let is_ordered = matches!(input, Rel::Sort { .. });
         let mut built = self.build(input, conjuncts, &below)?;
-        if may_push && lock_in_scans(&mut built, want) {
+        if may_push && lock_in_scans(&mut built, want, is_lazy) {
             return Ok(built);
         }
         let locking = Arc::new(LockRows {
@@ -80,6 +82,7 @@ impl Planner {
             condition: condition.map(|condition| self.slots(condition, &built.layout)).transpose()?,
             limit: want.limit.clone().filter(|_| has_order(&built, want)),
             is_ordered,
+            is_lazy,
         });
         let (types, rows) = (built.node.types.clone(), built.node.rows);
         built.node = Node { kind: NodeKind::LockRows { input: Box::new(built.node), locking }, types, rows };
@@ -196,14 +199,14 @@ fn has_order(built: &Built, want: &Want) -> bool {
 }
 
 /// Leaves the locks to the scans, if those can lock exactly the wanted rows.
-fn lock_in_scans(built: &mut Built, want: &Want) -> bool {
+fn lock_in_scans(built: &mut Built, want: &Want, is_lazy: bool) -> bool {
     let reads_all = want.limit.is_none() && want.expected.is_none() || !has_order(built, want);
     let limit = want.limit.as_ref().filter(|_| !reads_all);
     let mut scans = Vec::new();
     if !passes_all(&mut built.node, reads_all, &mut scans) {
         return false;
     }
-    let stops_in_time = reads_all || matches!(&scans[..], [only] if only.is_point || limit.is_some());
+    let stops_in_time = reads_all && !is_lazy || matches!(&scans[..], [only] if only.is_point || limit.is_some());
     if !stops_in_time {
         return false;
     }

@@ -76,6 +76,8 @@ pub struct Options {
     pub may_write: bool,
     /// The transaction may change rows before the query locks them, as beside a cursor or in a routine. Such rows are left out.
     pub meets_own_writes: bool,
+    /// The query is that of a cursor, whose rows are locked when they are fetched.
+    pub is_cursor: bool,
 }
 
 impl Default for Options {
@@ -89,6 +91,7 @@ impl Default for Options {
             seed: 0,
             may_write: false,
             meets_own_writes: false,
+            is_cursor: false,
         }
     }
 }
@@ -117,7 +120,7 @@ pub(crate) fn optimize(
     let calls_routine = needs.iter().any(|need| matches!(need, Need::Call { .. }));
     let options = Options {
         may_write: options.may_write || writes,
-        meets_own_writes: options.meets_own_writes || calls_routine,
+        meets_own_writes: options.meets_own_writes || options.is_cursor || calls_routine,
         ..options
     };
     let mut planner = Planner::new(next_col, ctes, options, room);

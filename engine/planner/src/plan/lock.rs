@@ -42,6 +42,8 @@ pub struct LockRows {
     pub limit: Option<Expr>,
     /// The query has ORDER BY, by which applications avoid deadlocks.
     pub is_ordered: bool,
+    /// The caller decides how many rows are locked, and may take its time: a cursor, or SKIP LOCKED without a limit.
+    pub is_lazy: bool,
 }
 
 /// A table of FROM whose rows are locked.

@@ -10,6 +10,7 @@
 
 mod scroll;
 
+use super::cancel::unless_stopped;
 use super::statement::declared::{Declared, declared};
 use super::statement::execution::{ExecuteMode, Execution};
 use super::statement::prepared::describe;
@@ -174,7 +175,7 @@ impl Session {
         skip: bool,
     ) -> Result<Execution, Error> {
         if !self.cursors.contains_key(name) {
-            return self.fetch_of_routine(name, direction, skip);
+            return self.fetch_of_routine(name, direction, skip).await;
         }
         let mut cursor = self.cursors.remove(name).ok_or_else(|| no_cursor(name))?;
         let rows = (!skip).then(|| (Vec::new(), self.memory.reserve("the rows of a FETCH")));
@@ -197,9 +198,23 @@ impl Session {
     }
 
     /// Runs FETCH or MOVE on a cursor that a routine has opened.
-    fn fetch_of_routine(&self, name: &str, direction: Direction, skip: bool) -> Result<Execution, Error> {
-        let txn = self.block.as_ref().and_then(|block| block.txn.as_ref());
-        let rows = self.state.fetch(name, direction, txn)?.ok_or_else(|| no_cursor(name))?;
+    async fn fetch_of_routine(&mut self, name: &str, direction: Direction, skip: bool) -> Result<Execution, Error> {
+        self.state.cursor_columns(name).ok_or_else(|| no_cursor(name))?;
+        let (mut env, mut left) = (self.env(Vec::new())?, self.time_left());
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut()).ok_or_else(|| no_cursor(name))?;
+        let fetched = {
+            let fetching = std::pin::pin!(self.state.fetch(name, direction, txn, &mut env));
+            unless_stopped(&self.cancel, &self.gateway.runtime, &mut left, fetching).await
+        };
+        self.take_effects_of(&mut env);
+        let rows = match fetched {
+            Ok(rows) => rows,
+            Err(error) => {
+                let error = self.as_told(error).await;
+                self.statement_failed(self.mark(), &error).await;
+                return Err(error);
+            }
+        };
         if skip {
             return Ok(Execution::done(CommandTag::counted("MOVE", rows.len() as u64)));
         }

@@ -104,6 +104,7 @@ impl Scroll {
 
     /// Reads up to `count` more rows.
     async fn read_on(&mut self, session: &mut Session, source: &mut Execution, count: usize) -> Result<(), Error> {
+        session.ask_for(source, count.min(BATCH));
         let fetch = session.fetch(source, count.min(BATCH)).await?;
         self.memory.charge_rows(&fetch.rows)?;
         let txn = session.block.as_ref().and_then(|block| block.txn.as_ref());

@@ -85,6 +85,11 @@ impl Execution {
         Execution { stream: Some(stream), mode: ExecuteMode::Pipelined, ..execution }
     }
 
+    /// The number of rows that are computed and not fetched.
+    pub(super) fn ready_rows(&self) -> usize {
+        self.ready.len()
+    }
+
     /// Whether the session has nothing left to do for it.
     pub(in crate::session) fn is_over(&self) -> bool {
         self.stream.is_none() && self.copy_in.is_none()

@@ -6,7 +6,8 @@
 //!                                       └─► all other rows, at once ─► fetch ─► done
 //! ```
 //! A stream has its own snapshot of the transaction's writes. Before DDL, and before the transaction catches up with other
-//! commits, its remaining rows are read into memory; a stream that is too large for that ends with an error.
+//! commits, its remaining rows are read into memory; a stream that is too large for that ends with an error. One that locks its
+//! rows as they are fetched is read ahead only before a change of definitions, since it would take them all from other workers.
 //!
 //! Invariant: a stream reads nothing that a later statement has written.
 
@@ -15,6 +16,7 @@ use crate::session::cancel::unless_stopped;
 use crate::session::{Execution, Row, Session};
 use parking_lot::Mutex;
 use quorate_exec::{Outcome, Run};
+use quorate_storage::Feature;
 use quorate_txn::Isolation;
 use std::time::Duration;
 
@@ -47,15 +49,15 @@ impl Session {
     }
 
     /// At READ COMMITTED a query restarts if it has to lock a row that others have changed, which is impossible once
-    /// its client has seen rows. So it takes its locks first, as far as the rows fit in memory. Returns whether it
-    /// reached its end. From here on, the statements of its routines restart alone.
+    /// its client has seen rows. So unless it can go on past such a row, it takes its locks first, as far as the rows fit
+    /// in memory. Returns whether it reached its end. From here on, the statements of its routines restart alone.
     #[crate::boxed]
     pub(super) async fn lock_ahead(&mut self, run: &mut Run, rows: &mut Vec<Row>) -> Result<bool, Error> {
         let begins_anew = self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted);
         if begins_anew {
             run.retry_steps();
         }
-        if !begins_anew || run.program().lock().is_none() || run.program().takes_free_rows() {
+        if !begins_anew || run.program().lock().is_none() || self.locks_lazily(run) {
             return Ok(false);
         }
         while let Outcome::Rows(more) = self.pull(run).await? {
@@ -68,6 +70,18 @@ impl Session {
             }
         }
         Ok(true)
+    }
+
+    fn locks_lazily(&self, run: &Run) -> bool {
+        self.gateway.client.version().has(Feature::LockRules) && run.program().locks_lazily()
+    }
+
+    /// Tells the query of a cursor that `count` more rows are about to be fetched.
+    pub(in crate::session) fn ask_for(&mut self, execution: &Execution, count: usize) {
+        let stream = execution.stream.and_then(|number| self.block.as_mut()?.streams.get_mut(&number));
+        if let Some(stream) = stream {
+            stream.get_mut().run.ask_for(count.saturating_sub(execution.ready_rows()));
+        }
     }
 
     /// A stream, if its transaction is still open; [`Session::put_stream`] puts it back.
@@ -107,18 +121,28 @@ impl Session {
         unless_stopped(&cancel, &runtime, &mut stream.left, pulling).await
     }
 
-    /// Reads all streams to their ends: what they read is about to change. A stream's error is returned by its next fetch.
+    /// Reads all streams to their ends: definitions are about to change. A stream's error is returned by its next fetch.
     pub(in crate::session) async fn read_ahead(&mut self) {
         if self.block.as_ref().is_some_and(|block| !block.streams.is_empty()) {
-            self.read_streams().await;
+            self.read_streams(true).await;
+        }
+    }
+
+    /// Like [`Session::read_ahead`], when only S is about to move.
+    pub(in crate::session) async fn read_ahead_of_others(&mut self) {
+        if self.block.as_ref().is_some_and(|block| !block.streams.is_empty()) {
+            self.read_streams(false).await;
         }
     }
 
     #[crate::boxed]
-    async fn read_streams(&mut self) {
+    async fn read_streams(&mut self, includes_lazy: bool) {
         let Some(block) = &mut self.block else { return };
         let mut streams = std::mem::take(&mut block.streams);
         for stream in streams.values_mut().map(Mutex::get_mut) {
+            if !includes_lazy && self.locks_lazily(&stream.run) && !stream.run.program().calls_writer() {
+                continue;
+            }
             while stream.end.is_none() {
                 match self.pull_stream(stream).await {
                     Ok(Outcome::Rows(rows)) => match stream.run.env_mut().memory.charge_rows(&rows) {

@@ -32,6 +32,12 @@ CREATE PROCEDURE pay(payer int, payee int) LANGUAGE plpgsql AS $$ DECLARE had in
   UPDATE account SET balance = balance + 1 WHERE id = payee;
 END $$;
 
+CREATE FUNCTION first_rows(query text, wanted int) RETURNS SETOF item LANGUAGE plpgsql AS $$ DECLARE c refcursor; r item; BEGIN
+  OPEN c FOR EXECUTE query;
+  FOR i IN 1..wanted LOOP FETCH c INTO r; EXIT WHEN NOT FOUND; RETURN NEXT r; END LOOP;
+  CLOSE c;
+END $$;
+
 CREATE PROCEDURE refill() LANGUAGE plpgsql AS $$ BEGIN
   DELETE FROM item; DELETE FROM kind; DELETE FROM child; DELETE FROM indexed_child; DELETE FROM parent;
   DELETE FROM part; DELETE FROM indexed_part; DELETE FROM stay; DELETE FROM bill; DELETE FROM account;
