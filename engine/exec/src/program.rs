@@ -13,7 +13,7 @@ use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, LockRows, Node, NodeKind, Plan, PlanBody, RowMark, Scan,
     SetOperation, SortKey, TableFunction, Window, actual,
 };
-use quorate_txn::{CARRIED, LockMode, LockWait};
+use quorate_txn::{CARRIED, LockMode};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter::{self, Footprint};
 use quorate_types::{Type, stack};
