@@ -1,5 +1,4 @@
--- Changes of the tables of published.sql. Quorate sends the net effect of a transaction, deletes first and by key, so each of these is
--- already in that form.
+-- Changes of the tables of published.sql.
 INSERT INTO typed VALUES (1, 9007199254740993, true, 12.5, 0.1, 'Änne', E'two\nlines', '\x00ff', '2026-02-03', '2026-02-03 04:05:06.7+01',
     '2026-02-03 04:05:06.789', '1 month 2 days 03:04:05', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', '{"a": [1, null]}', '{a,"b c",NULL}', 'fine',
     50, '10.0.0.1/8', '[1,5)');

@@ -1,6 +1,7 @@
 """Runs Debezium until an event has the text of the first argument, and writes the events to descriptor 3.
 
-A second argument is a script of SQL, which runs after the snapshot.
+A second argument is a script of SQL, which runs after the snapshot. With ROUTE_OUTBOX set, the events are those of
+Debezium's outbox router.
 """
 
 import json
@@ -30,6 +31,12 @@ PROPERTIES = {
     "offset.storage.file.filename": "offsets",
     "offset.flush.interval.ms": "0",
 }
+ROUTER = {
+    "table.include.list": "public.outbox",
+    "transforms": "outbox",
+    "transforms.outbox.type": "io.debezium.transforms.outbox.EventRouter",
+}
+ROUTES = "ROUTE_OUTBOX" in os.environ
 
 
 class Handler(BasePythonChangeHandler):
@@ -44,7 +51,9 @@ class Handler(BasePythonChangeHandler):
         for record in records:
             key = record.key() and json.loads(str(record.key()))["payload"]
             event = {"topic": str(record.destination()), "key": key}
-            if record.value():
+            if ROUTES:
+                event["payload"] = json.loads(str(record.value()))["payload"]
+            elif record.value():
                 value = json.loads(str(record.value()))
                 columns = json.dumps(value["schema"]["fields"][0])
                 if columns not in self.schemas:
@@ -61,7 +70,7 @@ class Handler(BasePythonChangeHandler):
 
 
 handler = Handler()
-engine = DebeziumJsonEngine(PROPERTIES, handler, jvm_opts=["-XX:TieredStopAtLevel=1"])
+engine = DebeziumJsonEngine(PROPERTIES | ROUTER if ROUTES else PROPERTIES, handler, jvm_opts=["-XX:TieredStopAtLevel=1"])
 runner = threading.Thread(target=engine.run, daemon=True)
 runner.start()
 try:
@@ -71,7 +80,8 @@ try:
     assert handler.has_last.wait(PATIENCE), "the last event does not come"
     # Closing the engine interrupts the storing of its offset.
     deadline, offsets = time.monotonic() + PATIENCE, Path("offsets")
-    while not offsets.exists() or f'"lsn":{handler.position},'.encode() not in offsets.read_bytes():
+    stored = f'"lsn":{handler.position},'.encode()
+    while not ROUTES and not (offsets.exists() and stored in offsets.read_bytes()):
         assert time.monotonic() < deadline, "the offset is not stored"
         time.sleep(0.1)
     time.sleep(0.5)
