@@ -124,7 +124,16 @@ async fn a_wrong_rule_is_found_and_its_case_is_small() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_story_goes_as_in_postgresql() {
     if programs_or_skip().is_some() {
-        play_stories(1..2).await;
+        play_stories(1..2, false).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run runs it"]
+async fn a_story_is_replicated_as_in_postgresql() {
+    if programs_or_skip().is_some() {
+        let report = play_stories(2..3, true).await;
+        assert!(report.messages > 50, "{report}");
     }
 }
 
@@ -133,16 +142,16 @@ async fn a_story_goes_as_in_postgresql() {
 #[ignore = "slow: .ci/run runs it"]
 async fn stories_go_as_in_postgresql() {
     if programs_or_skip().is_some() {
-        let report = play_stories(0..11).await;
+        let report = play_stories(0..11, false).await;
         assert_eq!(coverage::missing(&report.covered), [""; 0], "these kinds never succeeded\n{report}");
     }
 }
 
-async fn play_stories(seeds: Range<u64>) -> StoryReport {
+async fn play_stories(seeds: Range<u64>, stream: bool) -> StoryReport {
     let addresses = Addresses { postgres: std::env::var("DIFFER_POSTGRES").ok(), ..Addresses::default() };
     let servers = Servers::open(&addresses).await.unwrap();
     let (grammar, report) = Default::default();
-    let mut run = Run { servers: &servers, grammar, replays: 0, verbose: false, vectors: false, report };
+    let mut run = Run { servers: &servers, grammar, replays: 0, verbose: false, vectors: false, stream, report };
     for seed in seeds {
         run.seed(seed).await.unwrap();
     }

@@ -90,6 +90,9 @@ struct Stories {
     /// Give each of Quorate's tables a vector index, which must change no answer.
     #[arg(long)]
     vectors: bool,
+    /// Compare logical replication too, under random publications. A given PostgreSQL needs `wal_level = logical`.
+    #[arg(long, conflicts_with = "vectors")]
+    stream: bool,
     /// Make Quorate store all strings apart from their rows, which must change no answer.
     #[arg(long)]
     large_values: bool,
@@ -196,7 +199,15 @@ async fn play(arguments: &Stories) -> Result<bool, String> {
         servers.on_quorate(crate::ALL_VALUES_LARGE).await?;
     }
     let (replays, verbose, vectors) = (arguments.replays, arguments.verbose, arguments.vectors);
-    let mut run = Run { servers: &servers, grammar, replays, verbose, vectors, report: Default::default() };
+    let mut run = Run {
+        servers: &servers,
+        grammar,
+        replays,
+        verbose,
+        vectors,
+        stream: arguments.stream,
+        report: Default::default(),
+    };
     let played = if arguments.script.is_empty() {
         play_seeds(&mut run, arguments).await
     } else {

@@ -5,6 +5,7 @@ use super::databases::connect;
 use super::explained;
 use super::player::{Player, Stop};
 use super::step::{Check, begins};
+use super::stream::MARKS;
 use crate::differ::answer::Answer;
 use std::collections::BTreeSet;
 
@@ -78,6 +79,7 @@ impl Player<'_> {
             Check::Undrop => self.undrop(argument).await.and(Err(Stop::Finished)),
             Check::Reorder => self.reorder(argument).await,
             Check::Vectors => self.vectors(argument).await,
+            Check::Stream => self.stream(argument).await,
         }
     }
 
@@ -85,7 +87,7 @@ impl Player<'_> {
     pub async fn relations(&self, condition: &str) -> Result<Vec<Relation>, String> {
         let query = format!(
             "SELECT relnamespace::regnamespace || '.' || relname, relkind FROM pg_class \
-             WHERE oid >= 16384 AND relpersistence <> 't' AND {condition} ORDER BY 1"
+             WHERE oid >= 16384 AND relpersistence <> 't' AND relname <> '{MARKS}' AND {condition} ORDER BY 1"
         );
         let rows = self.observer.postgres.rows(&query).await?.into_iter();
         let relation = |row: Vec<Option<String>>| {

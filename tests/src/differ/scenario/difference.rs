@@ -41,7 +41,7 @@ impl Difference {
 
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let statement = self.sql.lines().next().map(|sql| format!(" to {}", sql.chars().take(60).collect::<String>()));
+        let statement = self.sql.lines().next().map(|sql| format!(" to {}", sql.chars().take(400).collect::<String>()));
         writeln!(f, "-- The difference is in the {}{}", self.subject, statement.unwrap_or_default())?;
         let Some(surplus) = self.surplus() else {
             return writeln!(f, "-- expected: {}\n-- Quorate:  {}", self.expected, self.actual);

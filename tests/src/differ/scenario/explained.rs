@@ -21,6 +21,8 @@ pub(super) const NEW_ATTRIBUTE: &str = "a new attribute is NULL in old rows, whi
 pub(super) const BODY_READ_BY_PLANNER: &str = "PostgreSQL cannot plan a view that calls a function with a broken body";
 pub(super) const NOT_VALID: &str = "UNDO does not bring back a row that breaks a constraint which is NOT VALID";
 pub(super) const OLD_NAME_AS_ALIAS: &str = "stored SQL keeps the old name of a renamed relation as its alias";
+pub(super) const NO_IDENTITY: &str = "PostgreSQL refuses to change a published row that has no replica identity";
+pub(super) const MOVED_ROWS: &str = "Quorate's stream also has the rows that a schema change moves or converts";
 
 /// The statements that change definitions.
 const CHANGES: &[&str] = &["ALTER", "CREATE", "DROP", "TRUNCATE", "REINDEX", "REFRESH", "GRANT", "REVOKE", "COMMENT"];

@@ -10,6 +10,7 @@
 //!   databases   their names, and their removal     difference two answers, as they are shown
 //!   run         seeds, and the report              vectors    vector indexes on Quorate's side alone
 //!   shrink      drops steps of a story             interleaving  stories of three sessions that wait for each other
+//!   stream      logical replication on both sides
 //! ```
 //! The author has no model of the database: after each change of the schema it asks PostgreSQL's catalog what exists.
 //! So a step uses the objects of the steps before it, whatever failed, was rolled back or went with a CASCADE.
@@ -43,4 +44,5 @@ pub mod run;
 pub mod servers;
 mod shrink;
 pub mod step;
+mod stream;
 mod vectors;

@@ -11,6 +11,7 @@ use super::explained::{self, Situation};
 use super::grammar::Grammar;
 use super::servers::Servers;
 use super::step::{Check, Step, begins, is_open_after};
+use super::stream::Streams;
 use crate::differ::answer::{Answer, Row};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -64,6 +65,8 @@ pub(super) struct Record {
     pub succeeded: Vec<String>,
     /// Statements that have failed alike on both sides.
     pub failed: u64,
+    /// PostgreSQL's messages of logical replication that were compared.
+    pub messages: u64,
     /// Explained differences, by name.
     pub explained: BTreeMap<String, u64>,
     /// PostgreSQL's side of the last comparison of each statement and subject.
@@ -83,6 +86,8 @@ pub(super) struct Player<'a> {
     /// An ID of Quorate from before the first step.
     pub first_id: String,
     pub record: Record,
+    /// Set while the story's changes are replicated.
+    pub streams: Option<Streams>,
     open: [bool; 2],
     waiting: Option<Waiting>,
     /// The statements since both sessions were last outside of transactions, with their sessions.
@@ -106,9 +111,22 @@ impl<'a> Player<'a> {
         };
         let (first, second, observer) = futures::try_join!(pair(0), pair(1), pair(2))?;
         let first_id = super::checks::newest_id(&observer.quorate).await?;
-        let (record, open, waiting, overlap) = Default::default();
+        let (record, streams, open, waiting, overlap) = Default::default();
         let (sessions, played) = ([first, second], 0);
-        Ok(Player { servers, grammar, prefix, observer, sessions, first_id, record, open, waiting, overlap, played })
+        Ok(Player {
+            servers,
+            grammar,
+            prefix,
+            observer,
+            sessions,
+            first_id,
+            record,
+            streams,
+            open,
+            waiting,
+            overlap,
+            played,
+        })
     }
 
     /// Whether both sessions are outside of transactions.
@@ -132,8 +150,15 @@ impl<'a> Player<'a> {
         self.played += 1;
         match step {
             Step::Both(session, sql) => {
+                let before = self.record.succeeded.len();
                 self.statement(*session, sql).await?;
-                self.resume().await
+                let has_succeeded = self.record.succeeded.len() > before;
+                self.resume().await?;
+                if has_succeeded && self.waiting.is_none() {
+                    self.follow_in_stream(*session, sql).await
+                } else {
+                    Ok(())
+                }
             }
             _ if !self.is_idle() => Ok(()),
             Step::Own(sql) => self.own(sql).await,
@@ -144,6 +169,7 @@ impl<'a> Player<'a> {
     /// Cancels a statement that still waits, and ends the transactions, whose locks would hold up the removal of the
     /// story.
     pub async fn close(self) -> Result<Record, String> {
+        drop(self.streams);
         if let Some(Waiting { session, expected, actual, .. }) = self.waiting {
             let (observer, pair) = (&self.observer, &self.sessions[session]);
             for (observer, waiting) in [(&observer.postgres, &pair.postgres), (&observer.quorate, &pair.quorate)] {
@@ -215,6 +241,7 @@ impl<'a> Player<'a> {
     }
 
     async fn compare(&mut self, session: usize, sql: &str, expected: Reply, actual: Reply) -> Result<(), Stop> {
+        self.check_refusal(&expected.answer)?;
         let failures = (expected.answer.state().is_some(), actual.answer.state().is_some());
         if !failures.0 && actual.answer.state() == Some("23503") && self.is_idle() && self.postgres_has_orphans().await
         {
@@ -286,7 +313,7 @@ impl<'a> Player<'a> {
         self.agree("", subject, expected, actual)
     }
 
-    fn agree(&mut self, sql: &str, subject: &'static str, expected: Answer, actual: Answer) -> Result<(), Stop> {
+    pub fn agree(&mut self, sql: &str, subject: &'static str, expected: Answer, actual: Answer) -> Result<(), Stop> {
         self.record.expected.insert((sql.to_owned(), subject), expected.clone());
         if expected.difference(&actual, &[]).is_none() {
             return Ok(());

@@ -22,6 +22,9 @@ const KEEP_CATALOG: &[&str] =
 const KEEP_ROWS: &[&str] =
     &["SET", "RESET", "GRANT", "CREATE", "DISCARD", "PREPARE", "DEALLOCATE", "TABLE", "ALTER DEFAULT"];
 
+/// Steps after which the streams are compared, and the publications change.
+const STEPS_PER_STREAM: usize = 40;
+
 /// Plays stories and keeps their report.
 pub struct Run<'a> {
     pub servers: &'a Servers,
@@ -32,6 +35,8 @@ pub struct Run<'a> {
     pub verbose: bool,
     /// Whether Quorate's tables get vector indexes.
     pub vectors: bool,
+    /// Whether logical replication is compared. A story then ends before its checks of Quorate alone.
+    pub stream: bool,
     pub report: Report,
 }
 
@@ -43,6 +48,8 @@ pub struct Report {
     pub finished: u64,
     /// Statements that have succeeded on both sides, and those that have failed alike.
     pub statements: (u64, u64),
+    /// The messages of logical replication that were compared.
+    pub messages: u64,
     /// Explained differences, by name.
     pub explained: BTreeMap<String, u64>,
     /// Unexplained differences: the name of the story, an outline, and the script.
@@ -71,7 +78,7 @@ impl Run<'_> {
     /// A server is gone, or refuses a statement of the tester itself.
     pub async fn seed(&mut self, seed: u64) -> Result<(), String> {
         let mut author = Author::new(&self.grammar, seed);
-        let outcome = self.play(async |player, steps| self.write(&mut author, player, steps).await).await?;
+        let outcome = self.play(async |player, steps| self.write((&mut author, seed), player, steps).await).await?;
         self.judge(format!("seed {seed}"), outcome).await
     }
 
@@ -84,8 +91,30 @@ impl Run<'_> {
         self.judge(name.to_owned(), outcome).await
     }
 
-    async fn write(&self, author: &mut Author, player: &mut Player<'_>, steps: &mut Vec<Step>) -> Result<(), Stop> {
+    async fn write(
+        &self,
+        (author, seed): (&mut Author, u64),
+        player: &mut Player<'_>,
+        steps: &mut Vec<Step>,
+    ) -> Result<(), Stop> {
+        let mut next_stream = 0;
         while let Some(step) = author.step() {
+            if self.stream {
+                let ends = matches!(step, Step::Check(Check::Dump, _));
+                if ends || steps.len() >= next_stream && player.is_idle() {
+                    next_stream = steps.len() + STEPS_PER_STREAM;
+                    let argument = if ends { String::new() } else { (seed ^ (steps.len() as u64) << 20).to_string() };
+                    let check = Step::Check(Check::Stream, argument);
+                    steps.push(check.clone());
+                    player.play(&check).await?;
+                }
+                match step {
+                    _ if ends => return Err(Stop::Finished),
+                    // Only Quorate would have its changes.
+                    Step::Check(Check::Undo, _) => continue,
+                    _ => {}
+                }
+            }
             if let Step::Check(check, _) = &step {
                 self.index_vectors(player, steps, if *check == Check::Dump { vectors::REMOVED } else { "" }).await?;
             }
@@ -174,7 +203,8 @@ impl Run<'_> {
         // Replays need only the check that has failed. Without the others, a story that differs only now and then may
         // pass.
         let last = outcome.steps.len() - 1;
-        let only_compares = |step: &Step| matches!(step, Step::Check(check, _) if *check != Check::Vectors);
+        let only_compares =
+            |step: &Step| matches!(step, Step::Check(check, _) if !matches!(check, Check::Vectors | Check::Stream));
         let needed = outcome.steps.iter().enumerate().filter(|(at, step)| *at == last || !only_compares(step));
         let steps: Vec<Step> = needed.map(|(_, step)| step.clone()).collect();
         let found = match self.differs(&steps, &outline).await? {
@@ -245,6 +275,7 @@ impl Report {
         self.stories += 1;
         self.statements.0 += record.succeeded.len() as u64;
         self.statements.1 += record.failed;
+        self.messages += record.messages;
         for (name, count) in &record.explained {
             *self.explained.entry(name.clone()).or_default() += count;
         }
@@ -257,6 +288,9 @@ impl fmt::Display for Report {
         let (succeeded, failed) = self.statements;
         writeln!(f, "{} stories, {} of them to their end", self.stories, self.finished)?;
         writeln!(f, "{succeeded} statements succeeded, and {failed} failed alike on both sides")?;
+        if self.messages > 0 {
+            writeln!(f, "{} messages of logical replication were compared", self.messages)?;
+        }
         for (name, count) in &self.explained {
             writeln!(f, "{count:>7} explained: {name}")?;
         }

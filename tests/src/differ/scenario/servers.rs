@@ -44,8 +44,11 @@ impl Servers {
     /// PostgreSQL 15 is not installed, an address is malformed, or a server does not start.
     pub async fn open(addresses: &Addresses) -> Result<Servers, String> {
         let programs = programs().ok_or(format!("PostgreSQL {RELEASE} is not installed"))?;
-        let scratch =
-            addresses.postgres.is_none().then(|| Directory::create(&programs, "C")?.start(&[])).transpose()?;
+        let scratch = addresses
+            .postgres
+            .is_none()
+            .then(|| Directory::create(&programs, "C")?.start(&["wal_level=logical"]))
+            .transpose()?;
         let postgres = addresses.postgres.clone().or(scratch.as_ref().map(Postgres::address));
         let postgres = config(&postgres.unwrap_or_default())?;
         let version = Connection::open(&postgres, "").await?.column("SHOW server_version").await?.concat();

@@ -33,9 +33,11 @@ pub enum Check {
     Reorder,
     /// Quorate's tables get vector indexes, which must agree with their rows; or they lose them.
     Vectors,
+    /// Both sides have sent the same by logical replication. The argument is the seed of the next publications.
+    Stream,
 }
 
-const CHECKS: [(&str, Check); 10] = [
+const CHECKS: [(&str, Check); 11] = [
     ("rows", Check::Rows),
     ("views", Check::Views),
     ("consistency", Check::Consistency),
@@ -46,6 +48,7 @@ const CHECKS: [(&str, Check); 10] = [
     ("undrop", Check::Undrop),
     ("reorder", Check::Reorder),
     ("vectors", Check::Vectors),
+    ("stream", Check::Stream),
 ];
 
 /// One step of a story.

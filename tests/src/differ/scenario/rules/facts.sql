@@ -1,7 +1,7 @@
 -- The objects that exist, as more rules: each row has the name of a rule and one of its templates.
 WITH rel AS (
     SELECT oid, oid::regclass::text AS name, relkind, relispartition FROM pg_class
-    WHERE oid >= 16384 AND NOT pg_is_other_temp_schema(relnamespace)
+    WHERE oid >= 16384 AND NOT pg_is_other_temp_schema(relnamespace) AND relname !~ '^stream_'
 ), col AS (
     SELECT rel.oid, rel.name AS rel, relkind, attnum, attname::text AS name, format_type(atttypid, NULL) AS type,
         attname NOT IN ('id', 'serial_number') AND attgenerated = '' AS is_free, attnotnull, attgenerated <> '' AS is_generated,
@@ -70,6 +70,6 @@ WITH rel AS (
     UNION ALL SELECT 'extension', extname::text FROM pg_extension WHERE oid >= 16384
     UNION ALL SELECT 'text extension', extname::text FROM pg_extension WHERE extname = 'citext'
     UNION ALL SELECT 'collation', collname::text FROM pg_collation WHERE oid >= 16384
-    UNION ALL SELECT 'publication', pubname::text FROM pg_publication
+    UNION ALL SELECT 'publication', pubname::text FROM pg_publication WHERE pubname !~ '^stream_'
 )
 SELECT name, template FROM facts WHERE name IS NOT NULL ORDER BY name COLLATE "C", template COLLATE "C"
