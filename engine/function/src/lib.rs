@@ -32,6 +32,7 @@ pub mod json;
 mod json_build;
 mod json_edit;
 mod json_path;
+mod json_predicate;
 mod json_rows;
 pub mod json_write;
 pub mod jsonb_text;
@@ -55,9 +56,9 @@ mod volatility;
 
 pub use builtin::{Body, Builtin, Function};
 pub use call::Call;
-pub use postgres::is_in_postgres;
+pub use postgres::{is_in_postgres, is_sql_json};
 pub use signature::{Param, Signature, names, signatures};
-pub use time::time_of_day;
+pub use time::{is_finite, time_of_day};
 pub use volatility::Volatility;
 
 use builtin::builtin;

@@ -35,6 +35,9 @@ impl Series {
             check_finite(what, value)?;
         }
         let step = args.get(2).cloned().unwrap_or_else(|| one(start));
+        if !crate::is_finite(&step) {
+            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "step size cannot be infinite"));
+        }
         let sign = sign(&step);
         if sign == 0 && !step.is_null() {
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "step size cannot equal zero"));

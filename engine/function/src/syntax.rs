@@ -118,6 +118,9 @@ pub static JSONB_SUBSCRIPT: Builtin = builtin("jsonb_subscript(jsonb, text...) -
 pub static JSONB_ASSIGN: Builtin =
     builtin("jsonb_assign(jsonb, text[], jsonb) -> jsonb", Immutable, json::assign).takes_nulls();
 
+/// `value IS JSON`, with the kind of value and whether keys must be unique.
+pub static IS_JSON: Builtin = builtin("is_json(any, text, bool) -> bool", Immutable, crate::json_predicate::is_json);
+
 /// The sort key of a string in a collation.
 pub static SORT_KEY: Builtin = builtin("sort_key(any, any) -> bytea", Immutable, |c| {
     let collation = quorate_types::Collation::of_value(c.arg(1));

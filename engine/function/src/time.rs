@@ -169,15 +169,18 @@ fn age(call: &Call<'_>) -> Result<Value> {
         Value::Timestamp(micros) => *micros,
         _ => 0,
     };
-    let interval = match call.args {
+    let (from, to) = match call.args {
         [one] => {
             let (today, _) = split_timestamp(utc_to_local(call.types.now, zone));
-            datetime::age(datetime::date_to_timestamp(today)?, local(one))
+            (datetime::date_to_timestamp(today)?, local(one))
         }
-        [left, right] => datetime::age(local(left), local(right)),
+        [left, right] => (local(left), local(right)),
         _ => return Ok(Value::Null),
     };
-    Ok(Value::Interval(interval))
+    if datetime::is_infinite(from) || datetime::is_infinite(to) {
+        return datetime::interval_from_difference(from, to).map(Value::Interval);
+    }
+    Ok(Value::Interval(datetime::age(from, to)))
 }
 
 fn make_time(hour: i64, minute: i64, second: f64) -> Result<i64> {
@@ -230,10 +233,12 @@ fn at_time_zone(call: &Call<'_>) -> Result<Value> {
     }
 }
 
-fn is_finite(value: &Value) -> bool {
+/// Whether a date, timestamp or interval is finite. Values of other types count as finite.
+pub fn is_finite(value: &Value) -> bool {
     match value {
         Value::Date(days) => !datetime::is_infinite_date(*days),
         Value::Timestamp(micros) | Value::Timestamptz(micros) => !datetime::is_infinite(*micros),
+        Value::Interval(interval) => !interval.is_infinite(),
         _ => true,
     }
 }
@@ -288,6 +293,7 @@ fn to_char(call: &Call<'_>) -> Result<Value> {
             let local = utc_to_local(*micros, zone);
             return to_char::moment_to_char(local, Some((zone, *micros)), format).map(text_value);
         }
+        Value::Interval(interval) if interval.is_infinite() => return Ok(Value::Null),
         Value::Interval(interval) => return to_char::interval_to_char(*interval, format).map(text_value),
         Value::Float8(number) => Digits::Float(*number, 15),
         Value::Float4(number) => Digits::Float(f64::from(*number), 6),
@@ -342,6 +348,10 @@ fn date_bin(call: &Call<'_>) -> Result<Value> {
     }
     if datetime::is_infinite(start) {
         return Err(Error::new(SqlState::DATETIME_FIELD_OVERFLOW, "origin out of range"));
+    }
+    if stride.is_infinite() {
+        let message = "timestamps cannot be binned into infinite intervals";
+        return Err(Error::new(SqlState::DATETIME_FIELD_OVERFLOW, message));
     }
     if stride.months != 0 {
         let message = "timestamps cannot be binned into intervals containing months or years";

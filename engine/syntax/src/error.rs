@@ -49,6 +49,11 @@ pub(crate) fn lacking(error: &Error) -> Error {
     }
 }
 
+/// The refusal of an option that PostgreSQL 16 to 18 have added to a statement.
+pub(crate) fn newer_option(statement: &str, name: &str) -> Error {
+    Error::unsupported(format!("the option {} of {statement} is not supported", name.to_uppercase()), "Leave it out.")
+}
+
 /// Converts an error of sqlparser, which stopped before the token at index `next`.
 pub(crate) fn of_parser(places: &Places<'_>, error: ParserError, tokens: &[TokenWithSpan], next: usize) -> Error {
     let message = match error {

@@ -40,6 +40,7 @@ pub fn encode(value: &Value, ty: &Type, out: &mut Vec<u8>) {
             out.extend_from_slice(&micros.to_be_bytes());
         }
         Value::Interval(interval) => {
+            let interval = interval.to_wire();
             out.extend_from_slice(&interval.micros.to_be_bytes());
             out.extend_from_slice(&interval.days.to_be_bytes());
             out.extend_from_slice(&interval.months.to_be_bytes());
@@ -148,7 +149,8 @@ pub(crate) fn malformed() -> Error {
     Error::new(SqlState::INVALID_BINARY_REPRESENTATION, "incorrect binary data format")
 }
 
-pub(crate) fn utf8(bytes: &[u8]) -> Result<&str> {
+/// Bytes as text; 22021 if they are not UTF-8.
+pub fn utf8(bytes: &[u8]) -> Result<&str> {
     let text = std::str::from_utf8(bytes).map_err(|error| {
         let bad = bytes.get(error.valid_up_to()).copied().unwrap_or(0);
         let message = format!("invalid byte sequence for encoding \"UTF8\": 0x{bad:02x}");
@@ -185,7 +187,7 @@ fn decode_interval(bytes: &[u8]) -> Result<Interval> {
     let mut reader = Reader(&bytes);
     let micros = i64::from_be_bytes(reader.take()?);
     let days = i32::from_be_bytes(reader.take()?);
-    Ok(Interval::new(i32::from_be_bytes(reader.take()?), days, micros))
+    Ok(Interval::from_wire(Interval::new(i32::from_be_bytes(reader.take()?), days, micros)))
 }
 
 fn decode_jsonb(bytes: &[u8]) -> Result<Json> {

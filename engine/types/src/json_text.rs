@@ -8,6 +8,7 @@
 use super::Json;
 use crate::budget::Budget;
 use crate::error::Result;
+use std::collections::BTreeSet;
 
 /// The outermost level of a JSON text; parts are slices of it.
 #[derive(Debug)]
@@ -76,6 +77,34 @@ pub fn type_name(text: &str) -> &'static str {
         Some(b'n') => "null",
         _ => "number",
     }
+}
+
+/// Whether no object in a text has a key twice. Fails if a string has an escape that no text can hold.
+pub fn has_unique_keys(text: &str) -> Result<bool> {
+    let (mut open, mut budget) = (Vec::<BTreeSet<String>>::new(), Budget::default());
+    let mut at = 0;
+    while let Some(byte) = text.as_bytes().get(at) {
+        let start = at;
+        at += 1;
+        match byte {
+            b'{' => open.push(BTreeSet::new()),
+            b'}' => drop(open.pop()),
+            b'"' => {
+                at = end_of_string(text.as_bytes(), at);
+                let key = string(&text[start..at])?;
+                if let Some(keys) = open.last_mut().filter(|_| text[at..].trim_start_matches(is_blank).starts_with(':'))
+                {
+                    budget.grow(size_of::<String>() + key.len())?;
+                    if !keys.insert(key) {
+                        return Ok(false);
+                    }
+                }
+            }
+            _ => {}
+        }
+        crate::interrupt::spend(at - start)?;
+    }
+    Ok(true)
 }
 
 /// The text of a quoted string.

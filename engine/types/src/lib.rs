@@ -42,6 +42,7 @@ pub mod jsonpath;
 pub mod like;
 pub mod meter;
 pub mod named;
+pub mod newer;
 pub mod numeric;
 pub mod oid;
 mod parse;

@@ -2,7 +2,7 @@
 //! stay valid under another.
 
 use super::gates::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
-use quorate_planner::catalog::{Descriptor, Index, Table, UserType};
+use quorate_planner::catalog::{Check, Descriptor, Index, Table, UserType};
 use quorate_txn::{Compare, DEFINITION, LOCKED, WRITTEN};
 use quorate_types::row::RowCompare;
 
@@ -88,8 +88,12 @@ pub(crate) fn gate_of_change(before: &Table, after: &Table) -> Option<u8> {
 fn plain(before: &Table) -> Table {
     let mut table = Table { name: String::new(), closed: false, ..before.clone() };
     table.set_identity(Default::default(), None);
+    for column in before.checks.iter().filter_map(Check::not_null_column) {
+        table.set_nullable(column, false, None);
+    }
     for column in &mut table.columns {
         column.name.clear();
+        column.not_null_name.clear();
         // Labels are names too, and no row that the plan can see has a new one.
         if column.ty.element().unwrap_or(&column.ty).labels().is_some() {
             column.ty = quorate_types::stable::Type::from(&column.ty).into();

@@ -144,9 +144,11 @@ fn written(rules: &WriteRules) -> impl Iterator<Item = &Table> {
 /// The object that a need is about, if the catalog has a descriptor of it.
 fn named(need: &Need) -> Option<u32> {
     match need {
-        Need::Rows { relation: id, .. } | Need::Relation { id, .. } | Need::Column(id) | Need::DropType(id) => {
-            Some(*id)
-        }
+        Need::Rows { relation: id, .. }
+        | Need::Relation { id, .. }
+        | Need::Maintain(id)
+        | Need::Column(id)
+        | Need::DropType(id) => Some(*id),
         Need::Object { class, id, .. } | Need::Owner(class, id) => {
             let has_descriptor = matches!(
                 class,

@@ -176,10 +176,15 @@ pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
     let mut limited = None;
     // A node that has not yet learned the new version may be rewriting a descriptor that another node wrote in the new
     // format.
-    if client.version().required() < Feature::ResolvedNames.since()
-        && !limited.insert(descriptor.clone()).limit_to_version_4()
-    {
-        return Err(needs_version(descriptor, Feature::ExactKeys));
+    let required = client.version().required();
+    if required < Feature::NewerSchemas.since() {
+        let limited = limited.insert(descriptor.clone());
+        if !limited.limit_to_version_5() {
+            return Err(needs_version(descriptor, Feature::NewerSchemas));
+        }
+        if required < Feature::ResolvedNames.since() && !limited.limit_to_version_4() {
+            return Err(needs_version(descriptor, Feature::ExactKeys));
+        }
     }
     let descriptor = limited.as_ref().unwrap_or(descriptor);
     if client.version().has(Feature::TaggedDescriptors) {

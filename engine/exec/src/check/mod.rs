@@ -155,7 +155,8 @@ impl Checker {
         if self.layout.primary.row_key(row) != key {
             failures.push(("rows".to_owned(), "is stored under the key of other values".to_owned()));
         }
-        for (column, _) in table.columns.iter().zip(row).filter(|(column, value)| !column.nullable && value.is_null()) {
+        let stored = table.columns.iter().zip(row).filter(|(column, _)| !column.is_virtual);
+        for (column, _) in stored.filter(|(column, value)| !column.nullable && value.is_null()) {
             failures.push((format!("column {}", column.name), "is NULL there".to_owned()));
         }
         if !belongs(context.env, table.id, &self.above, row).or_else(|error| finding_of(error).map(|_| false))? {

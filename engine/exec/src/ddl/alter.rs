@@ -3,10 +3,11 @@
 use super::build::{self, Rows};
 use super::bulk::BulkWriter;
 use super::closing::is_constant;
+use super::constraint::contains_null;
 use super::writer::Writer;
 use super::{constraint, create, definition, drop, object, owner, publication};
 use crate::Row;
-use crate::dml::{TableLayout, check_children, check_parents};
+use crate::dml::{TableLayout, check_children, check_parents, refuse_newer_values};
 use crate::eval::Context;
 use crate::sequence::SequenceState;
 use quorate_planner::catalog::acl::ObjectClass;
@@ -56,7 +57,9 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
                 constraint::add_foreign_key(writer, id, key, !not_valid).await?;
             }
             AlterAction::DropConstraint { name, cascade } => drop_constraint(writer, id, name, *cascade).await?,
-            AlterAction::SetNullable { column, nullable: false } => set_not_null(writer, id, *column).await?,
+            AlterAction::SetNullable { column, nullable: false, name } => {
+                set_not_null(writer, id, *column, name.as_deref()).await?;
+            }
             AlterAction::SetTypes { types, convert: Some(convert) } => convert_rows(writer, id, types, convert).await?,
             AlterAction::AddIdentity { column, identity, sequence: (schema, name, options) } => {
                 let (_, default) = create::create_serial(writer, *schema, name, options, (id, *column)).await?;
@@ -110,7 +113,7 @@ async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) 
     let mut table = writer.table(id)?.as_ref().clone();
     match action {
         AlterAction::SetDefault { column, default } => column_mut(&mut table, *column)?.set_default(default.clone()),
-        AlterAction::SetNullable { column, nullable } => column_mut(&mut table, *column)?.nullable = *nullable,
+        AlterAction::SetNullable { column, nullable, name } => table.set_nullable(*column, *nullable, name.as_deref()),
         AlterAction::SetTypes { types, .. } => {
             for (column, ty) in types {
                 column_mut(&mut table, *column)?.ty = ty.clone();
@@ -218,6 +221,9 @@ async fn add_column(
     }
     table.columns[place].is_backfilled = (serial.is_some() || fill.is_some()) && writer.context.txn.has_lock_rules();
     writer.put_table(table.clone()).await?;
+    if column.is_virtual {
+        return if column.nullable { Ok(()) } else { constraint::validate_not_null(writer, id, place).await };
+    }
     let after = TableLayout::new(Arc::new(table.clone()));
     // A default is the statement's own expression, and is evaluated for its role as in any INSERT.
     let mut as_owner;
@@ -247,6 +253,7 @@ async fn add_column(
                 continue;
             }
             row.insert(place, value);
+            refuse_newer_values(writer.context.client, &table, std::iter::once(row.as_slice()))?;
             let (key, value) = after.row_pair(&row);
             let value = crate::dml::detached(writer.context.client, &key, &value)?.unwrap_or(value);
             writer.context.txn.put(key, value);
@@ -264,15 +271,6 @@ fn number(writer: &Writer<'_, '_>, state: &mut SequenceState, sequence: &Sequenc
     let next = state.next(sequence)?;
     *state = SequenceState { last: next, called: true };
     cast(&Value::Int8(next), &Type::Int8, ty, CastKind::Assignment, &writer.context.env.types)
-}
-
-fn contains_null(table: &Table, column: &str) -> Error {
-    Error::new(
-        SqlState::NOT_NULL_VIOLATION,
-        format!("column \"{column}\" of relation \"{}\" contains null values", table.name),
-    )
-    .with_table(table.name.clone())
-    .with_column(column)
 }
 
 async fn drop_column(
@@ -384,19 +382,18 @@ async fn drop_constraint(writer: &mut Writer<'_, '_>, id: TableId, name: &str, c
 }
 
 /// SET NOT NULL, which checks the rows that exist.
-pub async fn set_not_null(writer: &mut Writer<'_, '_>, id: TableId, column: ColumnId) -> Result<()> {
-    let before = writer.table(id)?;
-    let place = before.place(column).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
-    // A large value is not NULL.
-    let layout = TableLayout::new(before.clone()).loading(|_, _| false);
-    let mut rows = Rows::new(writer, &layout);
-    while let Some(page) = rows.next(writer).await? {
-        if page.iter().any(|row| row[place].is_null()) {
-            return Err(contains_null(&before, &before.columns[place].name));
-        }
+pub async fn set_not_null(
+    writer: &mut Writer<'_, '_>,
+    id: TableId,
+    column: ColumnId,
+    name: Option<&str>,
+) -> Result<()> {
+    let mut table = writer.table(id)?.as_ref().clone();
+    let place = table.place(column).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
+    if table.columns[place].nullable {
+        constraint::validate_not_null(writer, id, place).await?;
     }
-    let mut table = before.as_ref().clone();
-    table.columns[place].nullable = false;
+    table.set_nullable(column, false, name);
     writer.put_table(table).await
 }
 
@@ -462,8 +459,9 @@ async fn convert_columns(
     for (old, new) in changes {
         for (place, value) in values {
             new[*place] = context.value(value, old).await?;
-            if new[*place].is_null() && !table.columns[*place].nullable {
-                return Err(contains_null(table, &table.columns[*place].name));
+            let column = &table.columns[*place];
+            if new[*place].is_null() && !column.nullable && !column.is_virtual {
+                return Err(contains_null(table, &column.name));
             }
         }
     }

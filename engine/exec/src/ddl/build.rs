@@ -3,7 +3,7 @@
 use super::bulk::BulkWriter;
 use super::writer::Writer;
 use crate::Row;
-use crate::dml::{Exclusion, TableLayout, are_new, clashing_keys, duplicated_key, find_keys};
+use crate::dml::{Exclusion, TableLayout, are_new, clashing_keys, duplicated_key, find_keys, refuse_newer_values};
 use crate::eval::{Authority, Env, as_owner};
 use crate::keys::{IndexLayout, UniqueKey};
 use quorate_planner::binder::bind_indexes;
@@ -132,6 +132,7 @@ pub async fn rebuild(
 /// Writes rows into all indexes of a table that is being rewritten.
 pub async fn write_rows(writer: &mut Writer<'_, '_>, bulk: &mut BulkWriter<'_>, mut rows: Vec<Row>) -> Result<()> {
     let layout = bulk.layout;
+    refuse_newer_values(writer.context.client, &layout.table, rows.iter().map(Vec::as_slice))?;
     writer.context.env.facts.job.wrote(rows.len());
     let bound = bind_indexes(&writer.view, &layout.table)?;
     compute(writer.context.env, &writer.view, layout, &bound, &mut rows).await?;

@@ -89,7 +89,9 @@ pub fn needs_rows(action: &AlterAction, table: &Table, client: &Client) -> bool 
         AlterAction::AddCheck { not_valid, .. } | AlterAction::AddForeignKey { not_valid, .. } => !not_valid,
         AlterAction::Keys(change) => change.builds(),
         AlterAction::SetTypes { convert, .. } => convert.is_some(),
-        AlterAction::SetNullable { nullable, .. } => !nullable,
+        AlterAction::SetNullable { column, nullable, .. } => {
+            !nullable && table.column(*column).is_none_or(|before| before.nullable)
+        }
         AlterAction::AddPrimaryKey(_)
         | AlterAction::AddUnique(_)
         | AlterAction::Reindex(_)

@@ -1,4 +1,4 @@
-//! Foreign keys and CHECK constraints of existing tables.
+//! Foreign keys, CHECK and NOT NULL constraints of existing tables.
 
 use super::build::Rows;
 use super::definition;
@@ -8,6 +8,7 @@ use crate::catalog::gate_of_change;
 use crate::catalog::store::descriptor_key;
 use crate::dml::{TableLayout, check_children_in};
 use crate::eval::Context;
+use quorate_planner::binder::bind_value;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Descriptor, ForeignKey, Reference, Table, TableId};
 use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
@@ -118,9 +119,7 @@ pub async fn validate(writer: &mut Writer<'_, '_>, id: TableId, name: &str, cond
         }
     }
     let mut table = writer.table(id)?.as_ref().clone();
-    let checks = table.checks.iter_mut().filter(|check| check.name == name).map(|check| &mut check.validated);
-    let keys = table.foreign_keys.iter_mut().filter(|key| key.name == name).map(|key| &mut key.validated);
-    checks.chain(keys).for_each(|validated| *validated = true);
+    table.mark_validated(name);
     writer.put_table(table).await
 }
 
@@ -135,7 +134,49 @@ pub async fn must_hold(
     if context.value(condition, row).await?.as_bool() == Some(false) { Err(violated(table, name)) } else { Ok(()) }
 }
 
+/// Fails if a row of the table has NULL in the column at position `place`.
+pub async fn validate_not_null(writer: &mut Writer<'_, '_>, id: TableId, place: usize) -> Result<()> {
+    let table = writer.table(id)?;
+    let column = &table.columns[place];
+    // A large value is not NULL, so only the inputs of a virtual column are loaded.
+    let inputs = column.default.iter().filter(|_| column.is_virtual).flat_map(|expression| expression.columns());
+    let inputs: Vec<usize> = inputs.filter_map(|input| table.place(input)).collect();
+    let layout = TableLayout::new(table.clone()).loading(|place, _| inputs.contains(&place));
+    let mut rows = Rows::new(writer, &layout);
+    while let Some(page) = rows.next(writer).await? {
+        refuse_nulls(writer, &table, place, &page)?;
+    }
+    Ok(())
+}
+
+/// Fails if one of these rows has NULL in the column at position `place`.
+pub fn refuse_nulls(writer: &Writer<'_, '_>, table: &Table, place: usize, rows: &[Row]) -> Result<()> {
+    let value = bind_value(&writer.view, table, place)?;
+    for row in rows {
+        let is_null = match table.columns[place].is_virtual {
+            true => writer.context.env.eval(&value, row)?.is_null(),
+            false => row[place].is_null(),
+        };
+        if is_null {
+            return Err(contains_null(table, &table.columns[place].name));
+        }
+    }
+    Ok(())
+}
+
+pub fn contains_null(table: &Table, column: &str) -> Error {
+    Error::new(
+        SqlState::NOT_NULL_VIOLATION,
+        format!("column \"{column}\" of relation \"{}\" contains null values", table.name),
+    )
+    .with_table(table.name.clone())
+    .with_column(column)
+}
+
 fn violated(table: &Table, name: &str) -> Error {
+    if let Some(column) = table.not_null_named(name) {
+        return contains_null(table, &column.name);
+    }
     let message = format!("check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name);
     Error::new(SqlState::CHECK_VIOLATION, message).with_table(table.name.clone()).with_constraint(name)
 }

@@ -66,7 +66,13 @@ pub async fn settled_view(writer: &mut Writer<'_, '_>, view: &View) -> Result<Ar
 /// A new CHECK constraint in its stored form.
 pub async fn settled_check(writer: &mut Writer<'_, '_>, check: &NewCheck, validated: bool) -> Result<Check> {
     let expression = settled(writer, &check.expression).await?;
-    Ok(Check { id: writer.id().await?, name: check.name.clone(), expression, validated })
+    Ok(Check {
+        id: writer.id().await?,
+        name: check.name.clone(),
+        expression,
+        validated,
+        is_not_null: check.is_not_null,
+    })
 }
 
 /// Rewrites the bare texts of a database from the object names in `before` to the current ones.

@@ -11,6 +11,7 @@ use quorate_planner::catalog::{ColumnId, DefaultAcl, Descriptor, Ownership, Rela
 use quorate_planner::parser::{Grant, RoleSpec};
 use quorate_planner::plan::needs::{denied_object, must_be_member, object_name};
 use quorate_sort::IndirectSort;
+use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The rights that a statement names, for one class of objects.
@@ -38,8 +39,8 @@ fn wrong_grant<T>(message: impl Into<std::borrow::Cow<'static, str>>) -> Result<
 
 /// With `as_tables`, the objects were named without SEQUENCE, so the rights of both tables and sequences are accepted.
 fn wanted(grant: &Grant, class: ObjectClass, as_tables: bool) -> Result<Wanted> {
-    let both = ObjectClass::Table.all().and(ObjectClass::Sequence.all());
-    let (allowed, shown) = if as_tables { (both, "relation") } else { (class.all(), class.name()) };
+    let both = ObjectClass::Table.every().and(ObjectClass::Sequence.all());
+    let (allowed, shown) = if as_tables { (both, "relation") } else { (class.every(), class.name()) };
     let mut wanted = Wanted { all: false, rights: Rights::NONE, columns: Vec::new() };
     for granted in &grant.granted {
         let of_columns = !granted.columns.is_empty();
@@ -48,13 +49,9 @@ fn wanted(grant: &Grant, class: ObjectClass, as_tables: bool) -> Result<Wanted> 
             return wrong_grant("column privileges are only valid for relations");
         }
         let right = match Rights::named(&granted.name) {
-            _ if granted.name == "all" => {
-                if of_columns {
-                    allowed
-                } else {
-                    class.all()
-                }
-            }
+            _ if granted.name == "all" && of_columns => allowed,
+            _ if granted.name == "all" && grant.grant => class.all(),
+            _ if granted.name == "all" => class.every(),
             Some(right) if allowed.has(right) => right,
             Some(_) => {
                 let name = granted.name.to_uppercase();
@@ -99,7 +96,7 @@ pub async fn rights(
     let grantees = grantees(writer, &grant.grantees)?;
     for (class, id) in objects.iter().copied() {
         let mut wanted = wanted(grant, class, as_tables)?;
-        let foreign = wanted.rights.without(class.all());
+        let foreign = wanted.rights.without(class.every());
         if !foreign.is_none() && class == ObjectClass::Sequence {
             let name = object_name(&writer.view, class, id);
             let text = format!("sequence \"{name}\" only supports USAGE, SELECT, and UPDATE privileges");
@@ -107,6 +104,15 @@ pub async fn rights(
             wanted.rights = wanted.rights.common(class.all());
         } else if let Some((_, name)) = foreign.each().next() {
             return wrong_grant(format!("invalid privilege type {name} for table"));
+        }
+        if grant.grant
+            && wanted.rights.has(Rights::MAINTAIN)
+            && !writer.context.client.version().has(Feature::NewerSchemas)
+        {
+            let message = format!("the privilege MAINTAIN needs cluster version {}", Feature::NewerSchemas.since());
+            return Err(
+                Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first.")
+            );
         }
         let ownership = changed(writer, grant, &wanted, class, id, &grantees)?;
         writer.put_ownership(class, id, ownership).await?;
@@ -189,7 +195,7 @@ fn change(
         let (actor, view) = (writer.actor(), &writer.view);
         let of_column = on.column.map_or(Rights::NONE, |(column, _)| actor.rights_on_column(view, on.id, column));
         let any = actor.rights_on(view, on.class, on.id).and(actor.grantable_on(view, on.class, on.id)).and(of_column);
-        if any.common(on.class.all()).is_none() {
+        if any.common(on.class.every()).is_none() {
             let Some((_, column)) = on.column else { return denied_object(view, on.class, on.id) };
             let relation = object_name(view, on.class, on.id);
             let message = format!("permission denied for column \"{column}\" of relation \"{relation}\"");

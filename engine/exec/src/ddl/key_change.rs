@@ -59,7 +59,7 @@ pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, key: &Ind
     }
     let key = &Index { primary_key: true, ..key.clone() };
     for column in &key.columns {
-        alter::set_not_null(writer, id, column.column).await?;
+        alter::set_not_null(writer, id, column.column, None).await?;
     }
     create::create_index(writer, id, key).await
 }

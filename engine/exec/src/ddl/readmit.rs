@@ -171,10 +171,8 @@ impl Recheck {
 
     /// Fails with the first constraint that one of the rows breaks. The writer's catalog has the table.
     pub async fn run(&self, writer: &mut Writer<'_, '_>, table: &Table, rows: &[Row]) -> Result<()> {
-        if let Some(place) = self.not_null.iter().find(|place| rows.iter().any(|row| row[**place].is_null())) {
-            let column = &table.columns[*place].name;
-            let message = format!("column \"{column}\" of relation \"{}\" contains null values", table.name);
-            return Err(Error::new(SqlState::NOT_NULL_VIOLATION, message).with_column(column.clone()));
+        for place in &self.not_null {
+            super::constraint::refuse_nulls(writer, table, *place, rows)?;
         }
         for (domain, place) in &self.domains {
             let rules = bind_domain_rules(&writer.view, table, *place, *domain)?;

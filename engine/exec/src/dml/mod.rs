@@ -39,6 +39,7 @@ pub(super) mod inverted;
 mod large_values;
 pub(super) mod layout;
 mod merge;
+mod newer_values;
 mod notes;
 mod partition;
 mod parts;
@@ -60,6 +61,7 @@ pub use foreign_key::{check_children, check_children_in, check_parents, check_pa
 pub use insert::Inserter;
 pub use large_values::detached;
 pub use layout::TableLayout;
+pub use newer_values::refuse_newer_values;
 pub use partition::belongs;
 pub use replica::{Replica, Streamed};
 pub use trigger::fire_statement;

@@ -63,7 +63,7 @@ impl Store<'_> {
     pub fn check_columns(&self, env: &Env, row: &[Value]) -> Result<()> {
         let table = &self.layout.table;
         for (column, value) in table.columns.iter().zip(row) {
-            if value.is_null() && !column.nullable {
+            if value.is_null() && !column.nullable && !column.is_virtual {
                 return Err(violation::not_null(env, table, &column.name, row));
             }
             if !row::is_readable_as(value, &column.ty) && !row::is_unread(value) {
@@ -81,6 +81,7 @@ impl Store<'_> {
     /// Writes changes whose new rows are checked and have their index values, and queues their events. On an error,
     /// `place` is the position of the change that caused it.
     pub async fn write(&self, context: &mut Context<'_>, changes: &mut [Change], place: &mut usize) -> Result<()> {
+        super::refuse_newer_values(context.client, &self.layout.table, changes.iter().map(|it| it.row().as_slice()))?;
         if context.env.nesting.retries_steps {
             return super::copy_steps::write(self, context, changes, place).await;
         }

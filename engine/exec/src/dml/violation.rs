@@ -25,6 +25,9 @@ pub fn not_null(env: &Env, table: &Table, column: &str, row: &[Value]) -> Error 
 
 /// `new row ... violates check constraint ...`
 pub fn check(env: &Env, table: &Table, name: &str, row: &[Value]) -> Error {
+    if let Some(column) = table.not_null_named(name) {
+        return not_null(env, table, &column.name, row);
+    }
     let message = format!("new row for relation \"{}\" violates check constraint \"{name}\"", table.name);
     let error = named(env, table, Error::new(SqlState::CHECK_VIOLATION, message)).with_constraint(name);
     with_failing_row(env, table, row, error)
@@ -144,7 +147,7 @@ fn key_detail<'a>(env: &Env, table: &Table, key: impl Iterator<Item = (usize, &'
 fn with_failing_row(env: &Env, table: &Table, row: &[Value], error: Error) -> Error {
     let (mut names, mut values) = (Vec::new(), Vec::new());
     for (place, column) in table.visible_columns().filter(|(_, column)| reads_column(env, table, column)) {
-        let mut text = shown(env, &row[place], &column.ty);
+        let mut text = if column.is_virtual { "virtual".to_owned() } else { shown(env, &row[place], &column.ty) };
         if text.len() > MAX_SHOWN {
             text.truncate(text.floor_char_boundary(MAX_SHOWN));
             text.push_str("...");

@@ -94,13 +94,16 @@ fn is_any(wanted: &[(Rights, bool)], has: Rights, grantable: Rights) -> Value {
 fn has_privilege(call: &Call<'_>, class: ObjectClass) -> Result<Value> {
     let usual = if class == ObjectClass::Column { 3 } else { 2 };
     let first = usize::from(call.args.len() > usual);
-    let wanted = wanted(call.text(call.args.len() - 1), class.all())?;
+    let wanted = wanted(call.text(call.args.len() - 1), class.every())?;
     let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
     let Some(id) = object(call, class, first)? else { return Ok(Value::Null) };
     let view = rights(call);
     let class = if class == ObjectClass::Column { ObjectClass::Table } else { class };
     let class = if class == ObjectClass::Table { class_of(view, id) } else { class };
     let (mut has, mut grantable) = (actor.rights_on(view, class, id), actor.grantable_on(view, class, id));
+    if class == ObjectClass::Table && actor.maintains(view, id) {
+        has = has.and(Rights::MAINTAIN);
+    }
     if usual == 3 {
         let Some(column) = column(call, id, first + 1)? else { return Ok(Value::Null) };
         has = has.and(actor.rights_on_column(view, id, column));

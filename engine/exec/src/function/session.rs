@@ -8,11 +8,13 @@ use crate::eval::Drawn;
 use crate::session_call::{SessionCall, advisory_claim, advisory_name, sharing};
 use crate::settings::table::SERVER_VERSION;
 use crate::settings::unknown_setting;
+use quorate_function::extension::uuid;
 use quorate_planner::catalog::SequenceId;
 use quorate_planner::catalog::TableId;
 use quorate_planner::catalog::acl::Rights;
 use quorate_planner::plan::SessionFn;
 use quorate_txn::{CommitToken, LockWait, TokenError};
+use quorate_types::datetime::add_interval_zoned;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -34,7 +36,8 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::ClockTimestamp => Ok(Value::Timestamptz(call.env.clock())),
         F::TimeOfDay => quorate_function::time_of_day(call.env.clock(), &call.types.zone),
         F::GenRandomUuid => Ok(random_uuid(call)),
-        F::TimeUuid => Ok(quorate_function::extension::uuid::of_time(call.env.clock(), facts.runtime.random_bytes())),
+        F::TimeUuid => Ok(uuid::of_time(call.env.clock(), facts.runtime.random_bytes())),
+        F::OrderedUuid => ordered_uuid(call),
         F::RandomBytes => random_bytes(call),
         F::Salt => quorate_function::extension::password::salt(call.text(0), call.int(1), facts.runtime.random_bytes())
             .map(Value::from),
@@ -135,6 +138,17 @@ fn random_uuid(call: &Call<'_>) -> Value {
     bytes[6] = (bytes[6] & 0x0f) | 0x40;
     bytes[8] = (bytes[8] & 0x3f) | 0x80;
     Value::Uuid(bytes)
+}
+
+/// `uuidv7([shift])`
+fn ordered_uuid(call: &Call<'_>) -> Result<Value> {
+    let (facts, now) = (&call.env.facts, call.env.clock());
+    let shifted = match call.args.first() {
+        Some(Value::Interval(shift)) => add_interval_zoned(now, *shift, &call.env.types.zone)?,
+        _ => now,
+    };
+    let own = facts.sequences.uuid_time(uuid::ticks(now));
+    uuid::of_ticks(own + uuid::ticks(shifted.saturating_sub(now)), facts.runtime.random_bytes())
 }
 
 fn sequence(call: &Call<'_>) -> Result<SequenceId> {

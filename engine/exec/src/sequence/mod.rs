@@ -52,6 +52,8 @@ pub struct Sequences {
     supplies: Mutex<BTreeMap<SequenceId, Supply>>,
     /// The next id of a row without a primary key. It starts at a random 63-bit number, so that nodes do not collide.
     rowids: OnceLock<AtomicU64>,
+    /// The time in the last UUID of version 7.
+    uuid_time: Mutex<Option<i128>>,
     pub(crate) objects: ObjectIds,
     /// Counts the announced changes of sequences.
     announced: AtomicU64,
@@ -162,6 +164,13 @@ impl Sequences {
     pub fn rowid(&self, runtime: &Runtime) -> i64 {
         let next = self.rowids.get_or_init(|| AtomicU64::new(runtime.random_u64()));
         (next.fetch_add(1, Ordering::Relaxed) & (u64::MAX >> 1)) as i64
+    }
+
+    /// The time for the next UUID of version 7: `now`, unless that would not be later than the last one.
+    pub(crate) fn uuid_time(&self, now: i128) -> i128 {
+        let mut last = self.uuid_time.lock();
+        let next = last.map_or(now, |last| now.max(last + 1));
+        *last.insert(next)
     }
 
     /// Discards the cached values of a sequence that was set, changed or dropped, and those of a refill that is under way.

@@ -429,7 +429,17 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     DEFINITIONS.iter().map(|definition| definition.name)
 }
 
+/// The settings that PostgreSQL 16 to 18 have added for sessions, and Quorate lacks.
+const NEWER: &str = "createrole_self_grant debug_logical_replication_streaming debug_parallel_query \
+    enable_distinct_reordering enable_group_by_reordering enable_presorted_aggregate enable_self_join_elimination \
+    event_triggers extension_control_path file_copy_method icu_validation_level io_combine_limit log_lock_failures \
+    md5_password_warnings scram_iterations track_cost_delay_timing vacuum_buffer_usage_limit \
+    vacuum_max_eager_freeze_failure_rate vacuum_truncate";
+
 fn unrecognized(name: &str) -> Error {
+    if NEWER.split(' ').any(|newer| newer.eq_ignore_ascii_case(name)) {
+        return Error::unsupported(format!("the setting \"{name}\" is not supported"), "Leave it out.");
+    }
     let error = Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized configuration parameter \"{name}\""));
     match closest(name, names()) {
         Some(near) => error.with_hint(format!("Perhaps you meant \"{near}\".")),

@@ -11,7 +11,7 @@ use quorate_types::error::{Result, SqlState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Analyzes these tables with their partitions, or all that the role owns in its database if none is named.
+/// Analyzes these tables with their partitions, or all that the role maintains in its database if none is named.
 pub(crate) async fn analyze(context: &mut Context<'_>, named: &[Arc<Table>]) -> Result<()> {
     let facts = context.env.facts.clone();
     let mut tables = BTreeMap::new();
@@ -47,8 +47,8 @@ pub(crate) async fn analyze(context: &mut Context<'_>, named: &[Arc<Table>]) -> 
 
 /// The reason why a table is skipped, in PostgreSQL's words.
 fn refusal(facts: &Facts, table: &Table) -> Option<&'static str> {
-    let owns = |class, id| facts.actor.superuser || facts.actor.owns(&facts.catalog, class, id);
-    if !owns(ObjectClass::Table, table.id.0) && !owns(ObjectClass::Database, facts.database_id.0) {
+    let (actor, catalog) = (&facts.actor, &facts.catalog);
+    if !actor.maintains(catalog, table.id.0) && !actor.owns(catalog, ObjectClass::Database, facts.database_id.0) {
         return Some("only table or database owner can analyze it");
     }
     if facts.catalog.is_temporary(table.schema) && facts.search_path.temporary != Some(table.schema) {

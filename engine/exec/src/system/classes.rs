@@ -237,7 +237,7 @@ fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
         ("atthasdef", Value::Bool(it.column.is_some_and(|column| column.shown_default().is_some()))),
         ("atthasmissing", Value::Bool(it.column.is_some_and(|column| !column.missing.is_null()))),
         ("attidentity", text(identity)),
-        ("attgenerated", text(if it.column.is_some_and(|column| column.generated) { "s" } else { "" })),
+        ("attgenerated", text(it.column.map_or("", generated_letter))),
         ("attisdropped", Value::Bool(false)),
         ("attislocal", Value::Bool(!is_inherited)),
         ("attinhcount", Value::Int4(i32::from(is_inherited))),
@@ -327,4 +327,12 @@ fn defaults(rows: &mut Rows<'_>) {
 /// OIDs of defaults are made of the table's and the column's.
 pub fn default_oid(table: &Table, column: ColumnId) -> u32 {
     0x8000_0000 | (table.id.0.wrapping_mul(1_600).wrapping_add(column.0) & 0x7fff_ffff)
+}
+
+fn generated_letter(column: &Column) -> &'static str {
+    match (column.generated, column.is_virtual) {
+        (false, _) => "",
+        (true, false) => "s",
+        (true, true) => "v",
+    }
 }

@@ -14,7 +14,8 @@ pub fn fill(rows: &mut Rows<'_>) {
     for collation in Collation::all().filter(|it| if it.is_linguistic() { HAS_LOCALES } else { !is_listed(it) }) {
         let name = collation.name().to_owned();
         let icu = collation.locale().filter(|_| name.ends_with("-x-icu")).map(str::to_owned);
-        let libc = icu.is_none().then(|| (name.clone(), name.clone()));
+        let locale = if collation == Collation::C_UTF8 { "C.UTF-8" } else { &name };
+        let libc = icu.is_none().then(|| (locale.to_owned(), locale.to_owned()));
         let (id, schema, rules) = (collation.oid(), system::PG_CATALOG_ID, collation.rules().0);
         push(rows, &UserCollation { id, schema, name, icu, libc, rules }, OWNER);
     }

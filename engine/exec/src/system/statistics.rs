@@ -56,7 +56,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
             continue;
         }
         let reads_all = actor.superuser || actor.rights_on(rights, ObjectClass::Table, table.id.0).has(Rights::SELECT);
-        for (_, column) in table.visible_columns() {
+        for (_, column) in table.visible_columns().filter(|(_, column)| !column.is_virtual) {
             let may_read = reads_all || actor.rights_on_column(rights, table.id.0, column.id).has(Rights::SELECT);
             if let Some(summary) = statistics.columns.get(&column.id).filter(|_| may_read) {
                 push(rows, &table, column, summary, statistics.rows);

@@ -16,16 +16,16 @@ pub(super) const OPERATORS: &[(&str, &str)] = &[
 ];
 
 pub(crate) static BUILTINS: &[Builtin] = &[
-    builtin("timetz_pl_interval(timetz, interval) -> timetz", Immutable, |c| Ok(add(time(c, 0), micros(c, 1)))),
-    builtin("interval_pl_timetz(interval, timetz) -> timetz", Immutable, |c| Ok(add(time(c, 1), micros(c, 0)))),
-    builtin("timetz_mi_interval(timetz, interval) -> timetz", Immutable, |c| Ok(add(time(c, 0), -micros(c, 1)))),
+    builtin("timetz_pl_interval(timetz, interval) -> timetz", Immutable, |c| Ok(add(time(c, 0), micros(c, 1)?))),
+    builtin("interval_pl_timetz(interval, timetz) -> timetz", Immutable, |c| Ok(add(time(c, 1), micros(c, 0)?))),
+    builtin("timetz_mi_interval(timetz, interval) -> timetz", Immutable, |c| Ok(add(time(c, 0), -micros(c, 1)?))),
     builtin("datetimetz_pl(date, timetz) -> timestamptz", Immutable, |c| on_day(c.arg(0), time(c, 1))),
     builtin("timetzdate_pl(timetz, date) -> timestamptz", Immutable, |c| on_day(c.arg(1), time(c, 0))),
     builtin("timezone(text, timetz) -> timetz", Stable, |c| {
         Ok(with_offset(time(c, 1), TimeTz::at(c.types.now, &Zone::by_name(c.text(0))?).offset))
     }),
     builtin("timezone(interval, timetz) -> timetz", Immutable, |c| {
-        Ok(with_offset(time(c, 1), (micros(c, 0) / SECOND) as i32))
+        Ok(with_offset(time(c, 1), (micros(c, 0)? / SECOND) as i32))
     }),
     builtin("extract(text, timetz) -> numeric", Immutable, |c| extract(c).map(Value::from)),
     builtin("date_part(text, timetz) -> float8", Immutable, |c| Ok(extract(c)?.map(|number| number.to_f64()).into())),
@@ -36,8 +36,9 @@ fn time(call: &Call<'_>, index: usize) -> TimeTz {
 }
 
 /// The part of an interval that is less than a day.
-fn micros(call: &Call<'_>, index: usize) -> i64 {
-    if let Value::Interval(interval) = call.arg(index) { interval.micros % DAY } else { 0 }
+fn micros(call: &Call<'_>, index: usize) -> Result<i64> {
+    let Value::Interval(interval) = call.arg(index) else { return Ok(0) };
+    interval.time_of_day().map(|_| interval.micros % DAY)
 }
 
 fn add(time: TimeTz, micros: i64) -> Value {

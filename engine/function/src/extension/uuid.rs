@@ -1,13 +1,18 @@
-//! `uuid-ossp`: time-based, name-based and random UUIDs (RFC 9562).
+//! `uuid-ossp`: time-based, name-based and random UUIDs (RFC 9562). The built-in `uuidv7()` has its layout here too.
 
 use crate::Volatility::{Immutable, Volatile};
 use crate::hosted::{SessionFn, session};
 use crate::{Builtin, Call, builtin};
 use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
 use sha2::Digest;
 
 /// Microseconds from 1582-10-15, when the clock of UUIDs begins, to 2000-01-01.
 const EPOCH: i64 = 13_165_977_600_000_000;
+/// The clock of version 7 counts the twelve bits after its milliseconds too.
+const TICKS_PER_MILLISECOND: i128 = 1 << 12;
+/// The ticks from 1970, when that clock begins, to 2000-01-01.
+const TICKS_BEFORE_2000: i128 = 946_684_800_000 * TICKS_PER_MILLISECOND;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     session(
@@ -48,4 +53,19 @@ pub fn of_time(micros: i64, mut bytes: [u8; 16]) -> Value {
     bytes[..8].copy_from_slice(&[4, 5, 6, 7, 2, 3, 0, 1].map(|at| ticks[at]));
     bytes[10] |= 0x03;
     stamped(bytes, 1)
+}
+
+/// Microseconds as ticks of the clock of version 7.
+pub fn ticks(micros: i64) -> i128 {
+    (i128::from(micros) * TICKS_PER_MILLISECOND).div_euclid(1_000)
+}
+
+/// A UUID of version 7 for a time in [`ticks`] since 2000. The rest of it is taken from `random`.
+pub fn of_ticks(ticks: i128, random: [u8; 16]) -> Result<Value> {
+    let Some(time) = u128::try_from(TICKS_BEFORE_2000 + ticks).ok().filter(|time| *time < 1 << 60) else {
+        return Err(Error::new(SqlState::DATETIME_FIELD_OVERFLOW, "timestamp out of range for UUID version 7"));
+    };
+    let (milliseconds, fraction) = (time >> 12, time & 0xfff);
+    let rest = u128::from_be_bytes(random) >> 64;
+    Ok(stamped(((milliseconds << 80) | (fraction << 64) | rest).to_be_bytes(), 7))
 }

@@ -1,8 +1,10 @@
-//! Word lists of PostgreSQL 15. Each file holds the answer to a query, filled into lines.
+//! Word lists of PostgreSQL. Each file holds the answer to a query, filled into lines.
 //!
 //! ```text
-//!   functions.txt   SELECT DISTINCT proname FROM pg_proc WHERE pronamespace = 11 ORDER BY 1
-//!   keywords.txt    SELECT word || ':' || catcode::text || CASE WHEN barelabel THEN '' ELSE '!' END FROM pg_get_keywords()
+//!   functions.txt         in version 15: SELECT DISTINCT proname FROM pg_proc WHERE pronamespace = 11 ORDER BY 1
+//!   newer_functions.txt   the further names that this gives in version 18 and Quorate lacks, and merge_action
+//!   keywords.txt          in version 15: SELECT word || ':' || catcode::text || CASE WHEN barelabel THEN '' ELSE '!' END
+//!                         FROM pg_get_keywords()
 //! ```
 
 use crate::Volatility::Stable;
@@ -33,5 +35,13 @@ fn keyword(word: &str, code: &str) -> Value {
 
 /// Whether PostgreSQL has a built-in function of this name.
 pub fn is_in_postgres(name: &str) -> bool {
-    include_str!("functions.txt").split_ascii_whitespace().any(|known| known == name)
+    let lists = [include_str!("functions.txt"), include_str!("newer_functions.txt")];
+    is_sql_json(name) || lists.iter().flat_map(|list| list.split_ascii_whitespace()).any(|known| known == name)
+}
+
+/// Whether this is a function of SQL/JSON. They are syntax in PostgreSQL, with clauses among their arguments.
+pub fn is_sql_json(name: &str) -> bool {
+    const ENDINGS: [&str; 10] =
+        ["array", "arrayagg", "exists", "object", "objectagg", "query", "scalar", "serialize", "table", "value"];
+    name.strip_prefix("json_").is_some_and(|ending| ENDINGS.contains(&ending))
 }

@@ -61,7 +61,7 @@ impl Binder<'_> {
 
 /// The rights that permit a lock mode; any one is enough. Readers may take only the mode that their queries take.
 fn any_of(mode: TableLock) -> Rights {
-    let changes = Rights::UPDATE.and(Rights::DELETE).and(Rights::TRUNCATE);
+    let changes = Rights::UPDATE.and(Rights::DELETE).and(Rights::TRUNCATE).and(Rights::MAINTAIN);
     match mode {
         TableLock::AccessShare => changes.and(Rights::SELECT),
         TableLock::RowExclusive => changes.and(Rights::INSERT),

@@ -13,6 +13,7 @@
 //!     routine/     functions, procedures and triggers: their definitions, their calls, and the variables of a body
 //!     partition/   partitioned tables: their keys, the routing of rows, their DDL
 //!     security/    policies of row security, applied to the tables of the bound statement
+//!     virtual_columns.rs   their expressions, put in wherever they are read
 //!     access.rs    the rights that a statement needs, recorded as each name is resolved
 //!     lock.rs      LOCK TABLE
 //!     history.rs   UNDO TRANSACTION and UNDROP TABLE
@@ -37,6 +38,7 @@ mod scope;
 mod security;
 mod stored;
 mod view;
+mod virtual_columns;
 
 pub use dml::current_of::add_keys;
 
@@ -60,7 +62,7 @@ pub use ddl::index_class::fit_indexes;
 pub use ddl::index_keys::bind_indexes;
 pub use ddl::key::index_name;
 pub use deparse::ShownExpression;
-pub use dml::row_rules::{bind_domain_rules, bind_row_rules};
+pub use dml::row_rules::{bind_domain_rules, bind_row_rules, bind_value};
 pub use history::{UndoRules, bind_undo_rules};
 pub use partition::{bind_condition, splits_above};
 pub use routine::{Variables, bind_in_routine, bind_triggers, body_text, resolve_body, rules_of, variable_types};

@@ -18,7 +18,7 @@ pub const PUBLIC: RoleId = RoleId(0);
 pub struct Rights(pub u16);
 
 /// Names and letters of the rights, in the order of their bits.
-const NAMES: [(&str, char); 14] = [
+const NAMES: [(&str, char); 15] = [
     ("INSERT", 'a'),
     ("SELECT", 'r'),
     ("UPDATE", 'w'),
@@ -33,6 +33,7 @@ const NAMES: [(&str, char); 14] = [
     ("CONNECT", 'c'),
     ("SET", 's'),
     ("ALTER SYSTEM", 'A'),
+    ("MAINTAIN", 'm'),
 ];
 
 impl Rights {
@@ -53,6 +54,8 @@ impl Rights {
     pub const SET: Rights = Rights(1 << 12);
     /// ALTER SYSTEM, on a setting.
     pub const ALTER_SYSTEM: Rights = Rights(1 << 13);
+    /// ANALYZE, REINDEX, REFRESH and LOCK of a table. Its owner needs no such right.
+    pub const MAINTAIN: Rights = Rights(1 << 14);
 
     /// The union of both sets.
     pub const fn and(self, other: Rights) -> Rights {
@@ -141,7 +144,13 @@ impl ObjectClass {
         }
     }
 
-    /// All rights that exist for this class.
+    /// All rights that exist for this class. MAINTAIN is granted only by its name: under PostgreSQL 15's meaning of ALL, it
+    /// would widen the grants of existing programs, and change the access lists that they parse.
+    pub const fn every(self) -> Rights {
+        if matches!(self, ObjectClass::Table) { self.all().and(Rights::MAINTAIN) } else { self.all() }
+    }
+
+    /// The rights that GRANT ALL gives, and that an owner begins with.
     pub const fn all(self) -> Rights {
         let of_columns = Rights::INSERT.and(Rights::SELECT).and(Rights::UPDATE).and(Rights::REFERENCES);
         match self {

@@ -205,15 +205,24 @@ pub struct Column {
     pub identity: Option<Identity>,
     /// Not shown by `*`, not writable: the row id of a table without primary key.
     pub hidden: bool,
-    /// GENERATED ALWAYS AS (...) STORED: each write of a row computes `default` over it.
+    /// GENERATED ALWAYS AS (...): its value is that of `default` over the row. Each write computes it, unless it is virtual.
     pub generated: bool,
+    /// A generated column that is computed where it is read. Rows have NULL for it, even if it is NOT NULL.
+    pub is_virtual: bool,
+    /// The name that its NOT NULL constraint was given; empty if there is none.
+    pub not_null_name: String,
     /// The column's value in rows that were written before it was added.
     pub missing: super::MissingValue,
     /// Adding the column wrote a value into each row, which older snapshots lack. Set from cluster version 6 on.
     pub is_backfilled: bool,
 }
 
-tagged! { struct Column { 1 id, 2 name, 3 ty, 4 nullable, 5 default, 6 identity, 7 hidden, 20 generated, 45 missing, 70 is_backfilled } }
+tagged! {
+    struct Column {
+        1 id, 2 name, 3 ty, 4 nullable, 5 default, 6 identity, 7 hidden, 20 generated, 45 missing,
+        46 is_virtual, 47 not_null_name, 70 is_backfilled,
+    }
+}
 
 impl Column {
     /// A plain column that may be NULL. [`Table::add_column`] gives it its id.
@@ -228,6 +237,8 @@ impl Column {
             identity: None,
             hidden: false,
             generated: false,
+            is_virtual: false,
+            not_null_name: String::new(),
             missing: Default::default(),
             is_backfilled: false,
         }
@@ -347,9 +358,11 @@ pub struct Check {
     pub expression: Stored,
     /// Whether the existing rows were checked.
     pub validated: bool,
+    /// It stands for NOT NULL ... NOT VALID on the one column that it names (`not_null.rs`).
+    pub is_not_null: bool,
 }
 
-tagged! { struct Check { 1 id, 2 name, 3 expression, 4 validated } }
+tagged! { struct Check { 1 id, 2 name, 3 expression, 4 validated, 5 is_not_null } }
 
 /// A foreign key, from the child's side.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -550,6 +563,11 @@ impl Table {
     /// The columns that `*` shows, with their positions.
     pub fn visible_columns(&self) -> impl Iterator<Item = (usize, &Column)> {
         self.columns.iter().enumerate().filter(|(_, column)| !column.hidden)
+    }
+
+    /// Whether it has a virtual generated column.
+    pub fn has_virtual_columns(&self) -> bool {
+        self.columns.iter().any(|column| column.is_virtual)
     }
 
     /// All indexes, the primary first.

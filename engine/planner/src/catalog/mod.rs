@@ -10,7 +10,7 @@
 //!
 //! ```text
 //!   descriptors    descriptor.rs, kind.rs, index.rs, partition.rs, links.rs, missing.rs, view_definition.rs,
-//!                  user_type.rs, routine.rs, trigger.rs, search_trigger.rs, extension.rs, operator_class.rs
+//!                  user_type.rs, routine.rs, trigger.rs, search_trigger.rs, extension.rs, operator_class.rs, not_null.rs
 //!   one version    catalog_view/, basis.rs (the look-ups of a plan), system/ (system tables)
 //!   names          path.rs (search path), names.rs (`reg*` types), written_type.rs (built-in types)
 //!   stored SQL     stored.rs (name references), spelling.rs (current names), definition.rs (constants)
@@ -36,6 +36,7 @@ mod kind;
 mod links;
 mod missing;
 pub mod names;
+mod not_null;
 mod object;
 mod operator_class;
 mod partition;

@@ -25,6 +25,8 @@ use std::sync::Arc;
 const READ_ALL_DATA: RoleId = RoleId(6_181);
 /// Writes every table.
 const WRITE_ALL_DATA: RoleId = RoleId(6_182);
+/// `pg_maintain`: has MAINTAIN on every table.
+pub(super) const MAINTAINER: RoleId = RoleId(6_337);
 /// Sees the activity of other roles.
 const READ_ALL_STATS: RoleId = RoleId(3_375);
 /// `pg_database_owner`: stands for the owner of the current database.
@@ -94,6 +96,9 @@ impl Actor {
         } else if class == ObjectClass::Schema && (reads || writes || view.is_temporary(SchemaId(id))) {
             rights = rights.and(Rights::USAGE);
         }
+        if class == ObjectClass::Table && self.roles.contains(&MAINTAINER) {
+            rights = rights.and(Rights::MAINTAIN);
+        }
         // TEMPORARY on the database stands for CREATE. The catalog writer restricts a session to its own temporary
         // schema.
         let temporary = view.schema(SchemaId(id)).filter(|it| class == ObjectClass::Schema && it.node.is_some());
@@ -132,6 +137,12 @@ impl Actor {
     /// Whether it has the rights of the owner.
     pub fn owns(&self, view: &CatalogView, class: ObjectClass, id: u32) -> bool {
         self.superuser || view.owner(class, id).is_some_and(|owner| self.holds(owner))
+    }
+
+    /// Whether it may analyze, reindex and refresh a table.
+    pub fn maintains(&self, view: &CatalogView, table: u32) -> bool {
+        self.owns(view, ObjectClass::Table, table)
+            || self.rights_on(view, ObjectClass::Table, table).has(Rights::MAINTAIN)
     }
 
     /// Whether it may see what other sessions do.

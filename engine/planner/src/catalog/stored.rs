@@ -41,8 +41,17 @@ pub struct Stored {
     places: Option<Vec<NameRef>>,
     /// The attributes that it means by their positions, as `ROW(1, 2)::pair` does. `None` in the forms before version 5.
     positional: Option<Vec<(u32, ColumnId)>>,
-    /// Nodes of cluster version 4 cannot bind it. Only a text that was just bound knows this: it is not stored.
-    has_addition: bool,
+    /// Only a text that was just bound knows this: it is not stored.
+    addition: Addition,
+}
+
+/// The newest built-in type, function or syntax in a text, by the first cluster version whose nodes can bind it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Addition {
+    #[default]
+    None,
+    OfVersion5,
+    OfVersion6,
 }
 
 /// Texts with the same meanings are equal, in whichever form they are stored.
@@ -253,7 +262,7 @@ impl Stored {
     pub fn new(sql: String, mut places: Vec<NameRef>) -> Stored {
         places.indirect_sort_by_key(|place| place.bytes.start);
         places.dedup_by(|next, first| next.bytes.start < first.bytes.end);
-        Stored { sql, places: Some(places), positional: Some(Vec::new()), has_addition: false }
+        Stored { sql, places: Some(places), positional: Some(Vec::new()), addition: Addition::None }
     }
 
     /// The text with the attributes that it means by their positions.
@@ -261,13 +270,13 @@ impl Stored {
         Stored { positional: Some(positional), ..self }
     }
 
-    /// The text with the mark that it uses a built-in type or function that cluster version 4 lacks.
-    pub fn with_addition(self, has_addition: bool) -> Stored {
-        Stored { has_addition, ..self }
+    /// The text with the mark that older nodes cannot bind it.
+    pub fn with_addition(self, addition: Addition) -> Stored {
+        Stored { addition, ..self }
     }
 
-    pub(super) fn has_addition(&self) -> bool {
-        self.has_addition
+    pub(super) fn addition(&self) -> Addition {
+        self.addition
     }
 
     fn positional(&self) -> &[(u32, ColumnId)] {
@@ -287,7 +296,7 @@ impl Stored {
 
     /// A text whose names are looked up each time.
     pub fn bare(sql: impl Into<String>) -> Stored {
-        Stored { sql: sql.into(), places: None, positional: None, has_addition: false }
+        Stored { sql: sql.into(), places: None, positional: None, addition: Addition::None }
     }
 
     /// Whether the text has no name references.
@@ -361,7 +370,7 @@ impl Stored {
             sql.push_str(&text);
             copied = bytes.end;
         }
-        Stored { sql, places, positional: self.positional.clone(), has_addition: self.has_addition }
+        Stored { sql, places, positional: self.positional.clone(), addition: self.addition }
     }
 
     /// The text with its constants fixed: parsed as the session does, and printed independently of it. Constants that

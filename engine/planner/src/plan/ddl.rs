@@ -328,6 +328,8 @@ pub struct NewCheck {
     pub expression: Stored,
     /// Bound over a row of the table, to check the rows that exist (ALTER TABLE).
     pub condition: Expr,
+    /// It stands for NOT NULL ... NOT VALID.
+    pub is_not_null: bool,
 }
 
 /// A foreign key to be made.
@@ -461,6 +463,8 @@ pub enum AlterAction {
         column: ColumnId,
         /// May be NULL.
         nullable: bool,
+        /// A new name for the NOT NULL constraint.
+        name: Option<String>,
     },
     /// ALTER COLUMN ... TYPE, all of a statement.
     SetTypes {

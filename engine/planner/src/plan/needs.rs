@@ -50,6 +50,8 @@ pub enum Need {
         /// The owner of the schema may do it, too.
         or_of_schema: bool,
     },
+    /// To be the owner of a table or index, or to have MAINTAIN on the table.
+    Maintain(u32),
     /// To be the owner of a table whose column is commented on.
     Column(u32),
     /// To be the owner of a schema or database.
@@ -316,6 +318,11 @@ impl Need {
                 }
                 let (kind, name) = relation_name(view, *id);
                 denied(format!("must be owner of {kind} {name}"))
+            }
+            Need::Maintain(id) => {
+                let table = if let Some(Relation::Index(table, _)) = view.relation(*id) { table.id.0 } else { *id };
+                let ownership = Need::Relation { id: *id, or_of_schema: false };
+                if actor.maintains(view, table) { Ok(()) } else { ownership.check(view, actor) }
             }
             Need::Column(table) if actor.owns(view, ObjectClass::Table, *table) => Ok(()),
             Need::Column(table) => {

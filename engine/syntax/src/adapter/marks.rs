@@ -7,6 +7,8 @@
 //!  OVER (ROWS 1 PRECEDING EXCLUDE GROUP)        OVER (PARTITION BY $EXCLUDE_GROUP ROWS 1 PRECEDING)
 //!  t TABLESAMPLE system (5) REPEATABLE (1)      t WITH ($SAMPLE, system (5), (1))
 //!  INSERT INTO t (VALUES (1)) LIMIT 1           INSERT INTO t WITH $SOURCE AS (SELECT) (VALUES (1)) LIMIT 1
+//!  GENERATED ALWAYS AS (a) VIRTUAL              CONSTRAINT $VIRTUAL GENERATED ALWAYS AS (a) STORED
+//!  CONSTRAINT c NOT NULL a                      CONSTRAINT c CHECK ($NOT_NULL.a)
 //! ```
 //! Invariant: no SQL text can contain a mark, since it begins with a NUL. One that the binder does not expect is an unknown column.
 
@@ -25,10 +27,12 @@ pub enum Mark {
     Sample,
     /// A WITH query without meaning. It keeps sqlparser from taking the parenthesis that follows for a list of columns.
     Source,
+    Virtual,
+    NotNull,
 }
 
 impl Mark {
-    const NAMED: [(Mark, &str); 8] = [
+    const NAMED: [(Mark, &str); 10] = [
         (Mark::Ties, "TIES"),
         (Mark::Next, "NEXT"),
         (Mark::Distinct, "DISTINCT"),
@@ -37,6 +41,8 @@ impl Mark {
         (Mark::ExcludeTies, "EXCLUDE_TIES"),
         (Mark::Sample, "SAMPLE"),
         (Mark::Source, "SOURCE"),
+        (Mark::Virtual, "VIRTUAL"),
+        (Mark::NotNull, "NOT_NULL"),
     ];
 
     /// The mark that an expression is.

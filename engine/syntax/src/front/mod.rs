@@ -89,6 +89,10 @@ pub(crate) fn parse_tokens(
 fn read_again(places: Places<'_>, tokens: &[TokenWithSpan], error: Error) -> Result<Statement> {
     match grammar::recognize(tokens).ok_or(error)? {
         Valid::Absent(kind) => Err(absent_kind(&kind).or_span_of(&Cursor::new(places, tokens, Depth::default()))),
+        Valid::Newer(refusal, span) => Err(match places.span(span) {
+            Some((start, end)) => refusal.with_span(start, end),
+            None => refusal,
+        }),
         Valid::Tokens(mut tokens) => {
             respell(&mut tokens);
             statement(places, &tokens)
@@ -122,6 +126,7 @@ pub(crate) fn parse_part<T>(
         let select = TokenWithSpan::wrap(Token::make_keyword("SELECT"));
         match grammar::recognize(&[vec![select], tokenize_at(part, base)?].concat()) {
             Some(Valid::Tokens(tokens)) if error::is_unreadable(&error) => read(tokens.into_iter().skip(1).collect()),
+            Some(Valid::Newer(refusal, _)) if error::is_unreadable(&error) => Err(refusal),
             _ => Err(error),
         }
     })

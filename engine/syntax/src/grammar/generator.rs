@@ -87,6 +87,7 @@ fn without(node: &Node, is_left_out: &mut dyn FnMut(&'static str) -> bool) -> Op
         }
         Node::Noise(item) => without(item, is_left_out),
         Node::Added(_) => Some(Node::Sequence(Vec::new())),
+        Node::Newer(_) => None,
     }
 }
 
@@ -167,7 +168,7 @@ impl<'g> Generator<'g> {
                     self.derive(item, &[]);
                 }
             }
-            Node::Noise(_) | Node::Added(_) => {}
+            Node::Noise(_) | Node::Added(_) | Node::Newer(_) => {}
         }
     }
 

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   not valid                                the syntax error stands
+//!   valid with a form of `newer.txt`         0A000, with the name of that form
 //!   valid ─► read again, now that the grammar has told names from keywords, and has dropped and added words
 //!              └► still not readable: 0A000
 //! ```
@@ -19,6 +20,7 @@ use crate::error::is_significant;
 use crate::lex::lexer::is_operator;
 use crate::lex::token_cursor::is_word;
 use crate::lex::tokens::tokenize;
+use quorate_types::error::Error;
 use quorate_types::identifier::is_reserved_word;
 use quorate_types::stack::deeper;
 use rules::{Node, RULES};
@@ -50,6 +52,8 @@ pub(crate) enum Valid {
     Tokens(Vec<TokenWithSpan>),
     /// Quorate lacks this kind of statement; the words that name the kind.
     Absent(String),
+    /// The statement has syntax of PostgreSQL 16 to 18 that Quorate lacks: the refusal, and the place of that syntax.
+    Newer(Error, Span),
 }
 
 /// Recognizes the tokens of one statement; `None` if PostgreSQL would answer with a syntax error too.
@@ -72,7 +76,12 @@ pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
         return None;
     }
     recognizer.trace(&statement, 0, end)?;
-    let Recognizer { words, roles, mut added, .. } = recognizer;
+    let Recognizer { words, roles, mut added, newer, .. } = recognizer;
+    if let Some((at, key)) = newer {
+        let (first, (name, hint)) = (tokens.iter().filter(|token| is_significant(token)).nth(at)?, newer_form(key)?);
+        let name = name.replace("{}", &first.token.to_string().to_uppercase());
+        return Some(Valid::Newer(Error::unsupported(format!("{name} is not supported"), hint), first.span));
+    }
     if let Some((at, _)) = roles.iter().find(|(_, role)| **role == Role::Rest) {
         let head: Vec<String> = words[..*at].iter().map(|word| word.token.to_string().to_uppercase()).collect();
         return Some(Valid::Absent(head.join(" ").replace(" OR REPLACE", "")));
@@ -96,6 +105,11 @@ pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
         }
     }
     Some(Valid::Tokens(plain))
+}
+
+/// The name and the hint that `newer.txt` has for a key.
+fn newer_form(key: &str) -> Option<(&'static str, &'static str)> {
+    include_str!("newer.txt").lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(" | ")?.split_once(" | "))
 }
 
 /// The token of a keyword, a `'symbol'` or a `$MARK` between braces.
@@ -172,6 +186,8 @@ struct Recognizer<'a> {
     roles: BTreeMap<usize, Role>,
     /// Words to add, each list with the position that it stands before. The trace goes backwards, so the first comes last.
     added: Vec<(usize, Vec<&'static str>)>,
+    /// The position and the key of the first form that is refused.
+    newer: Option<(usize, &'static str)>,
 }
 
 impl Recognizer<'_> {
@@ -197,7 +213,7 @@ impl Recognizer<'_> {
             Node::Sequence(nodes) => nodes.iter().fold(starts.to_vec(), |starts, node| self.advance(node, &starts)),
             Node::Choice(nodes) => nodes.iter().flat_map(|node| self.advance(node, starts)).collect(),
             Node::Noise(node) => self.advance(node, starts),
-            Node::Added(_) => starts.to_vec(),
+            Node::Added(_) | Node::Newer(_) => starts.to_vec(),
             Node::Repeated(node) => {
                 let (mut all, mut new) = (starts.iter().copied().collect::<BTreeSet<_>>(), starts.to_vec());
                 while !new.is_empty() {
@@ -231,6 +247,7 @@ impl Recognizer<'_> {
             Node::Class("rest") => self.roles.extend([(start, Role::Rest)]),
             Node::Noise(_) => self.roles.extend((start..end).map(|at| (at, Role::Noise))),
             Node::Added(words) => self.added.push((start, words.clone())),
+            Node::Newer(key) => self.newer = Some((start, *key)),
             Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) => {}
             Node::Rule(name) => deeper(|| self.trace(RULES.get(name)?, start, end))?,
             Node::Choice(nodes) => {

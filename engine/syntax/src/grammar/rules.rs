@@ -20,6 +20,8 @@ pub(super) enum Node {
     Noise(Box<Node>),
     /// Matches no token; these words are put in its place before the second attempt.
     Added(Vec<&'static str>),
+    /// Matches no token; it marks a form that is refused, by its key in `newer.txt`.
+    Newer(&'static str),
 }
 
 /// All rules by name.
@@ -66,6 +68,7 @@ fn choice(words: &mut Peekable<impl Iterator<Item = &'static str>>) -> Node {
 fn item(word: &'static str, words: &mut Peekable<impl Iterator<Item = &'static str>>) -> Node {
     let mut node = match word.as_bytes()[0] {
         b'~' => return Node::Noise(Box::new(item(words.next().unwrap_or(word), words))),
+        b'!' => return Node::Newer(words.next().unwrap_or(word)),
         b'{' => Node::Added(words.by_ref().take_while(|word| *word != "}").collect()),
         b'(' => {
             let inner = choice(words);
@@ -100,6 +103,7 @@ mod tests {
             Node::Sequence(nodes) | Node::Choice(nodes) => nodes.iter().for_each(|node| add_named(node, named)),
             Node::Repeated(node) | Node::Noise(node) => add_named(node, named),
             Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) | Node::Added(_) => {}
+            Node::Newer(key) => assert!(super::super::newer_form(key).is_some(), "{key}"),
         }
     }
 

@@ -7,6 +7,7 @@ use super::place::span_of;
 use super::strings;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::is_reserved_word;
+use quorate_types::numeric::refuse_newer_literal;
 use sqlparser::ast::DollarQuotedString;
 use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
 
@@ -80,6 +81,9 @@ fn unquoted_name(text: &str) -> String {
 fn glued(text: &str, rest: &str) -> Result<Token> {
     let word = Lexer::new(rest).next().map_or("", |next| &rest[..next.end]);
     let is_parameter = text.starts_with('$');
+    if !is_parameter {
+        refuse_newer_literal(text, rest)?;
+    }
     if !is_reserved_word(&word.to_ascii_lowercase()) {
         let what = if is_parameter { "parameter" } else { "numeric literal" };
         return Err(syntax(format!("trailing junk after {what} at or near \"{text}{word}\"")));

@@ -120,6 +120,10 @@ impl Reader<'_> {
             if !self.eat(":=") {
                 self.expect("=")?;
             }
+            if self.eat("pg_routine_oid") {
+                let hint = "Cast the routine's name and types to regprocedure.";
+                return Err(quorate_types::error::Error::unsupported("PG_ROUTINE_OID is not supported", hint));
+            }
             let own =
                 [("row_count", D::RowCount), ("pg_context", D::Context), ("pg_exception_context", D::ErrorContext)];
             let found =

@@ -135,14 +135,16 @@ fn option(cursor: &mut Cursor<'_>, options: &mut Options) -> Result<()> {
         "force_quote" => once(&mut options.force_quote, columns(cursor, &name, true)?),
         "force_not_null" => once(&mut options.force_not_null, columns(cursor, &name, false)?),
         "force_null" => once(&mut options.force_null, columns(cursor, &name, false)?),
+        "default" | "on_error" | "reject_limit" | "log_verbosity" => Err(crate::error::newer_option("COPY", &name)),
         _ => Err(Error::new(SqlState::SYNTAX_ERROR, format!("option \"{name}\" not recognized"))),
     }
 }
 
 /// `(a, b)`, or `*` where all columns may be meant.
 fn columns(cursor: &mut Cursor<'_>, name: &str, may_be_all: bool) -> Result<Columns> {
-    if may_be_all && cursor.eat_token(&Token::Mul) {
-        return Ok(Columns::All);
+    if cursor.eat_token(&Token::Mul) {
+        let refusal = || Error::unsupported(format!("{} * is not supported", name.to_uppercase()), "List the columns.");
+        return may_be_all.then_some(Columns::All).ok_or_else(refusal);
     }
     if cursor.peek().is_none_or(|token| token.token != Token::LParen) {
         let message = format!("argument to option \"{name}\" must be a list of column names");

@@ -80,6 +80,7 @@ fn option(cursor: &mut Cursor<'_>, options: &mut ExplainOptions, wal: &mut bool)
         // There are no pages to count, and nothing is logged before the commit. ANALYZE always shows the reads of each operator.
         "buffers" => on().map(|_| ())?,
         "wal" => *wal = on()?,
+        "generic_plan" | "memory" | "serialize" => return Err(crate::error::newer_option("EXPLAIN", &name)),
         _ => return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized EXPLAIN option \"{name}\""))),
     }
     Ok(())

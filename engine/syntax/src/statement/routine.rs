@@ -323,10 +323,14 @@ pub(crate) fn type_clause(cursor: &mut Cursor<'_>) -> Result<TypeClause> {
     }
     let name = cursor.object_name()?;
     cursor.expect_token(&Token::Mod)?;
-    if cursor.eat("rowtype") {
-        return Ok(TypeClause::OfRow(name));
+    let is_row = cursor.eat("rowtype");
+    if !is_row {
+        cursor.expect("type")?;
     }
-    cursor.expect("type").map(|()| TypeClause::OfColumn(name))
+    if is(cursor, 0, Token::LBracket) || cursor.is_word(0, "array") {
+        return Err(Error::unsupported("an array of %TYPE or %ROWTYPE is not supported", "Name the type."));
+    }
+    Ok(if is_row { TypeClause::OfRow(name) } else { TypeClause::OfColumn(name) })
 }
 
 fn alter(cursor: &mut Cursor<'_>) -> Result<RoutineStatement> {

@@ -49,9 +49,12 @@ fn vacuum_option(cursor: &mut Cursor<'_>, analyze: bool) -> Result<bool> {
         "truncate",
         "parallel",
     ];
-    let name = cursor.name()?;
+    const NEWER: [&str; 4] = ["buffer_usage_limit", "process_main", "skip_database_stats", "only_database_stats"];
+    let (name, statement) = (cursor.name()?, if analyze { "ANALYZE" } else { "VACUUM" });
+    if NEWER.contains(&name.as_str()) {
+        return Err(crate::error::newer_option(statement, &name));
+    }
     if !OF_BOTH.contains(&name.as_str()) && (analyze || !OF_VACUUM.contains(&name.as_str())) {
-        let statement = if analyze { "ANALYZE" } else { "VACUUM" };
         return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized {statement} option \"{name}\"")));
     }
     let is_off = cursor.is_word(0, "false") || cursor.is_word(0, "off");

@@ -61,10 +61,6 @@ fn sub(a: &Value, b: &Value, ctx: &TypeContext) -> Result<Value> {
         }
         (Value::Time(a), Value::Time(b)) => Ok(Value::Interval(Interval::new(0, 0, a - b))),
         (Value::Timestamp(a), Value::Timestamp(b)) | (Value::Timestamptz(a), Value::Timestamptz(b)) => {
-            if is_infinite(*a) || is_infinite(*b) {
-                let message = "cannot subtract infinite timestamps";
-                return Err(Error::new(SqlState::DATETIME_FIELD_OVERFLOW, message));
-            }
             Ok(Value::Interval(interval_from_difference(*a, *b)?))
         }
         (Value::Date(days), other) => match other.as_i64().and_then(i64::checked_neg) {
@@ -84,7 +80,7 @@ fn moved(moment: &Value, interval: Interval, ctx: &TypeContext) -> Option<Result
         Value::Timestamp(micros) => add_interval(*micros, interval).map(Value::Timestamp),
         Value::Timestamptz(micros) => add_interval_zoned(*micros, interval, &ctx.zone).map(Value::Timestamptz),
         // Only the time part moves a time of day, around midnight.
-        Value::Time(micros) => Ok(Value::Time((micros + interval.micros.rem_euclid(DAY)).rem_euclid(DAY))),
+        Value::Time(micros) => interval.time_of_day().map(|step| Value::Time((micros + step).rem_euclid(DAY))),
         _ => return None,
     })
 }

@@ -2,7 +2,7 @@
 
 use super::no_cast;
 use crate::datetime::{
-    DAY, date_to_timestamp, local_to_utc, round_micros, timestamp_to_date, timestamp_to_time, utc_to_local,
+    date_to_timestamp, local_to_utc, round_micros, timestamp_to_date, timestamp_to_time, utc_to_local,
 };
 use crate::error::Result;
 use crate::{Interval, Type, TypeContext, Value};
@@ -32,9 +32,7 @@ pub(super) fn cast(value: &Value, from: &Type, to: &Type, ctx: &TypeContext) -> 
         (Value::Interval(interval), Type::Interval(kept)) => {
             Value::Interval(kept.map_or(*interval, |kept| kept.restrict(*interval)))
         }
-        (Value::Interval(interval), Type::Time(digits)) => {
-            Value::Time(rounded(interval.micros.rem_euclid(DAY), *digits))
-        }
+        (Value::Interval(interval), Type::Time(digits)) => Value::Time(rounded(interval.time_of_day()?, *digits)),
         _ => return Err(no_cast(from, to)),
     })
 }

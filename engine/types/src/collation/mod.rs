@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   default                           that of the database
-//!   C  POSIX  ucs_basic  C.utf8       by bytes
+//!   C  POSIX  ucs_basic  C.utf8       by bytes, as is pg_c_utf8
 //!   de-AT-x-icu  de_AT  de_AT.utf8    by ICU4X, for each tag in locales.txt
 //!   from CREATE COLLATION             by its Rules
 //! ```
@@ -31,8 +31,8 @@ pub const HAS_LOCALES: bool = cfg!(feature = "icu");
 
 const FIRST_LOCALE: Oid = 14_001;
 
-const BYTEWISE: [(Oid, &str); 5] =
-    [(100, "default"), (950, "C"), (951, "POSIX"), (12_340, "ucs_basic"), (14_000, "C.utf8")];
+const BYTEWISE: [(Oid, &str); 6] =
+    [(100, "default"), (811, "pg_c_utf8"), (950, "C"), (951, "POSIX"), (12_340, "ucs_basic"), (14_000, "C.utf8")];
 
 struct Entry {
     name: String,
@@ -68,6 +68,8 @@ impl Collation {
     pub const DEFAULT: Collation = Collation::built_in(100);
     /// The order of bytes.
     pub const C: Collation = Collation::built_in(950);
+    /// `pg_c_utf8`, which nodes of cluster version 5 lack.
+    pub const C_UTF8: Collation = Collation::built_in(811);
 
     const fn built_in(oid: Oid) -> Collation {
         Collation(oid, Rules(0))

@@ -11,6 +11,10 @@ use crate::error::Result;
 
 /// A timestamp plus an interval; infinities stay.
 pub fn add_interval(micros: i64, interval: Interval) -> Result<i64> {
+    if interval.is_infinite() {
+        let (end, opposite) = if interval.months > 0 { (i64::MAX, i64::MIN) } else { (i64::MIN, i64::MAX) };
+        return if micros == opposite { Err(timestamp_out_of_range()) } else { Ok(end) };
+    }
     if is_infinite(micros) {
         return Ok(micros);
     }
@@ -25,8 +29,8 @@ pub fn add_interval(micros: i64, interval: Interval) -> Result<i64> {
 
 /// An instant plus an interval, months and days counted in the zone's local time.
 pub fn add_interval_zoned(micros: i64, interval: Interval, zone: &Zone) -> Result<i64> {
-    if is_infinite(micros) {
-        return Ok(micros);
+    if is_infinite(micros) || interval.is_infinite() {
+        return add_interval(micros, interval);
     }
     let mut moved = micros;
     if interval.months != 0 || interval.days != 0 {
@@ -55,8 +59,11 @@ pub fn add_months(micros: i64, months: i32) -> Result<i64> {
         .ok_or_else(timestamp_out_of_range)
 }
 
-/// `a - b` of two finite timestamps: days and time.
+/// `a - b` of two timestamps: days and time, or an infinity.
 pub fn interval_from_difference(a: i64, b: i64) -> Result<Interval> {
+    if is_infinite(a) || is_infinite(b) {
+        return if a == b { Err(super::interval_out_of_range()) } else { Ok(Interval::infinite(a > b)) };
+    }
     let micros = a.checked_sub(b).ok_or_else(super::interval_out_of_range)?;
     Interval::new(0, 0, micros).justify_hours()
 }

@@ -48,6 +48,9 @@ pub fn extract(field: &str, from: Moment<'_>) -> Result<Option<Numeric>> {
         Moment::Timestamp(micros) | Moment::Timestamptz(micros, _) if is_infinite(micros) => {
             return infinite(&lower, name, from, micros > 0);
         }
+        Moment::Interval(interval) if interval.is_infinite() && interval_field(name, interval).is_some() => {
+            return infinite(&lower, name, from, interval.months > 0);
+        }
         Moment::Date(days) => date_field(name, days),
         Moment::Time(micros) => time_field(name, micros),
         Moment::Timestamp(micros) => timestamp_field(name, micros, 0),
@@ -109,10 +112,10 @@ fn refused(field: &str, name: &str, from: Moment<'_>) -> Error {
 
 /// Fields that grow without bound are infinite, others NULL.
 fn infinite(field: &str, name: &str, from: Moment<'_>, positive: bool) -> Result<Option<Numeric>> {
+    let endless = Some(if positive { Numeric::INFINITY } else { Numeric::NEG_INFINITY });
     match name {
-        "year" | "decade" | "century" | "millennium" | "julian" | "isoyear" | "epoch" => {
-            Ok(Some(if positive { Numeric::INFINITY } else { Numeric::NEG_INFINITY }))
-        }
+        "year" | "decade" | "century" | "millennium" | "julian" | "isoyear" | "epoch" => Ok(endless),
+        "day" | "hour" if matches!(from, Moment::Interval(_)) => Ok(endless),
         "" => Err(refused(field, name, from)),
         _ if matches!(from, Moment::Date(_)) && date_field(name, 0).is_none() => Err(refused(field, name, from)),
         _ => Ok(None),

@@ -1,6 +1,9 @@
 //! Intervals: months, days and microseconds, and what can be computed with them. `interval_text` reads and writes them.
 //!
 //! Two intervals compare as if a month had 30 days and a day 24 hours, so `1 mon` = `30 days`.
+//!
+//! Releases without infinite intervals could store any three numbers, the extremes included. So the infinities are not
+//! PostgreSQL's extremes, but two arbitrary triples near them, and only the binary form is translated.
 
 use super::{DAY, SECOND, interval_out_of_range};
 use crate::error::{Error, Result, SqlState};
@@ -17,18 +20,68 @@ pub struct Interval {
 }
 
 impl Interval {
+    /// Longer than all other intervals.
+    pub const INFINITY: Interval = Interval::new(i32::MAX, i32::MAX, 0x7F3A_C91D_5B68_E247);
+    /// Shorter than all other intervals.
+    pub const NEG_INFINITY: Interval = Interval::new(i32::MIN, i32::MIN, -Interval::INFINITY.micros);
+
+    /// Each infinity, and the fields that stand for it in PostgreSQL's binary form.
+    const ON_WIRE: [(Interval, Interval); 2] = [
+        (Interval::INFINITY, Interval::new(i32::MAX, i32::MAX, i64::MAX)),
+        (Interval::NEG_INFINITY, Interval::new(i32::MIN, i32::MIN, i64::MIN)),
+    ];
+
     /// An interval of months, days and microseconds.
     pub const fn new(months: i32, days: i32, micros: i64) -> Interval {
         Interval { months, days, micros }
     }
 
+    /// The infinity with this sign.
+    pub(crate) fn infinite(is_positive: bool) -> Interval {
+        if is_positive { Interval::INFINITY } else { Interval::NEG_INFINITY }
+    }
+
+    /// Whether it is one of the two infinities, whose fields have no meaning.
+    pub fn is_infinite(self) -> bool {
+        self.has_fields_of(Interval::INFINITY) || self.has_fields_of(Interval::NEG_INFINITY)
+    }
+
+    fn has_fields_of(self, other: Interval) -> bool {
+        (self.months, self.days, self.micros) == (other.months, other.days, other.micros)
+    }
+
+    /// The fields of its binary form.
+    pub(crate) fn to_wire(self) -> Interval {
+        Interval::ON_WIRE.into_iter().find(|(own, _)| self.has_fields_of(*own)).map_or(self, |(_, sent)| sent)
+    }
+
+    /// The interval that the fields of a binary form mean.
+    pub(crate) fn from_wire(fields: Interval) -> Interval {
+        Interval::ON_WIRE.into_iter().find(|(_, sent)| fields.has_fields_of(*sent)).map_or(fields, |(own, _)| own)
+    }
+
+    /// The microseconds by which it moves a time of day, from 0 to less than a day.
+    #[doc(hidden)]
+    pub fn time_of_day(self) -> Result<i64> {
+        if self.is_infinite() {
+            return Err(Error::new(SqlState::DATETIME_FIELD_OVERFLOW, "an infinite interval has no time of day"));
+        }
+        Ok(self.micros.rem_euclid(DAY))
+    }
+
     /// The length with months of 30 days and days of 24 hours, by which intervals compare.
     pub fn comparable(self) -> i128 {
+        if self.is_infinite() {
+            return if self.months > 0 { i128::MAX } else { i128::MIN };
+        }
         (i128::from(self.months) * 30 + i128::from(self.days)) * i128::from(DAY) + i128::from(self.micros)
     }
 
     /// An interval of the given comparable length: days and microseconds.
     pub(crate) fn from_comparable(length: i128) -> Option<Interval> {
+        if matches!(length, i128::MIN | i128::MAX) {
+            return Some(Interval::infinite(length > 0));
+        }
         let days = i32::try_from(length / i128::from(DAY)).ok();
         match days {
             Some(days) => Some(Interval::new(0, days, (length % i128::from(DAY)) as i64)),
@@ -43,6 +96,12 @@ impl Interval {
 
     /// The sum, if it is in range.
     pub fn checked_add(self, other: Interval) -> Result<Interval> {
+        match (self.is_infinite(), other.is_infinite()) {
+            (false, false) => {}
+            (true, true) if self != other => return Err(interval_out_of_range()),
+            (true, _) => return Ok(self),
+            (false, true) => return Ok(other),
+        }
         let sum = || {
             Some(Interval {
                 months: self.months.checked_add(other.months)?,
@@ -55,6 +114,9 @@ impl Interval {
 
     /// The negative, if it is in range.
     pub fn checked_neg(self) -> Result<Interval> {
+        if self.is_infinite() {
+            return Ok(Interval::infinite(self.months < 0));
+        }
         let negated = || {
             Some(Interval {
                 months: self.months.checked_neg()?,
@@ -67,6 +129,9 @@ impl Interval {
 
     /// `self * factor`; fractions of months become days and fractions of days become time.
     pub fn checked_mul(self, factor: f64) -> Result<Interval> {
+        if self.is_infinite() || factor.is_infinite() {
+            return self.infinite_product(factor);
+        }
         self.scale(|part| part * factor)
     }
 
@@ -75,7 +140,20 @@ impl Interval {
         if divisor == 0.0 {
             return Err(Error::new(SqlState::DIVISION_BY_ZERO, "division by zero"));
         }
-        self.scale(|part| part / divisor)
+        match self.is_infinite() {
+            true if divisor.is_infinite() => Err(interval_out_of_range()),
+            true => self.infinite_product(divisor),
+            false => self.scale(|part| part / divisor),
+        }
+    }
+
+    /// The infinity with the sign of a product. There is none for zero and NaN.
+    fn infinite_product(self, factor: f64) -> Result<Interval> {
+        let length = self.comparable();
+        if length == 0 || factor == 0.0 || factor.is_nan() {
+            return Err(interval_out_of_range());
+        }
+        Ok(Interval::infinite((length > 0) == (factor > 0.0)))
     }
 
     fn scale(self, scale: impl Fn(f64) -> f64) -> Result<Interval> {
@@ -105,6 +183,9 @@ impl Interval {
 
     /// Hours beyond 24 become days.
     pub fn justify_hours(self) -> Result<Interval> {
+        if self.is_infinite() {
+            return Ok(self);
+        }
         let carried = (self.micros / DAY) as i32;
         let mut days = self.days.checked_add(carried).ok_or_else(interval_out_of_range)?;
         let mut micros = self.micros % DAY;
@@ -120,6 +201,9 @@ impl Interval {
 
     /// Days beyond 30 become months.
     pub fn justify_days(self) -> Result<Interval> {
+        if self.is_infinite() {
+            return Ok(self);
+        }
         let mut months = self.months.checked_add(self.days / 30).ok_or_else(interval_out_of_range)?;
         let mut days = self.days % 30;
         if months > 0 && days < 0 {
@@ -134,6 +218,9 @@ impl Interval {
 
     /// Hours beyond 24 become days and days beyond 30 months, with one sign for all parts.
     pub fn justify_interval(self) -> Result<Interval> {
+        if self.is_infinite() {
+            return Ok(self);
+        }
         let (mut months, mut days, mut micros) = (i64::from(self.months), i64::from(self.days), self.micros);
         days += micros / DAY;
         micros %= DAY;
@@ -159,6 +246,9 @@ impl Interval {
 
     /// Rounds to `digits` after the second.
     pub fn round(self, digits: u8) -> Interval {
+        if self.is_infinite() {
+            return self;
+        }
         Interval { micros: super::round_micros(self.micros, digits), ..self }
     }
 }

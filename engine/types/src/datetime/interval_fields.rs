@@ -79,7 +79,7 @@ impl IntervalFields {
     pub fn restrict(self, interval: Interval) -> Interval {
         let Interval { months, days, micros } = interval;
         let cut = match self.smallest() {
-            _ if self.bits() == ALL => interval,
+            _ if self.bits() == ALL || interval.is_infinite() => interval,
             "year" => Interval { months: months / 12 * 12, days: 0, micros: 0 },
             "month" => Interval { months, days: 0, micros: 0 },
             "day" => Interval { months, days, micros: 0 },

@@ -29,6 +29,9 @@ struct Parts {
 impl Interval {
     /// Appends the interval in a style.
     pub fn write(self, style: IntervalStyle, out: &mut String) {
+        if self.is_infinite() {
+            return out.push_str(if self.months > 0 { "infinity" } else { "-infinity" });
+        }
         let parts = Parts {
             years: self.months / 12,
             months: self.months % 12,
@@ -110,6 +113,10 @@ impl Interval {
 
     /// Like [`Interval::parse`], for a type that keeps some fields only, in a session's style.
     pub fn parse_as(text: &str, fields: Option<IntervalFields>, style: IntervalStyle) -> Result<Interval> {
+        let word = text.trim_ascii();
+        if word.strip_prefix(['+', '-']).unwrap_or(word).eq_ignore_ascii_case("infinity") {
+            return Ok(Interval::infinite(!word.starts_with('-')));
+        }
         let parsed = match parse_fields(text, fields, style) {
             Err(Fault::Format) if text.trim_start().starts_with('P') => parse_iso(text.trim()),
             other => other,

@@ -72,6 +72,10 @@ fn fixed_length(name: &str) -> Option<i64> {
 
 /// Cuts an interval down to `unit`.
 pub fn trunc_interval(unit: &str, interval: Interval) -> Result<Interval> {
+    if interval.is_infinite() {
+        // The unit must still be one that intervals have.
+        return trunc_interval(unit, Interval::default()).map(|_| interval);
+    }
     let name = canonical(&unit.to_ascii_lowercase());
     let (ty, Interval { months, days, micros }) = (&Type::INTERVAL, interval);
     if name == "day" {

@@ -49,6 +49,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<(Token, String)>> {
             let length = number_length(rest);
             let digits = &rest[..length];
             rest = &rest[length..];
+            crate::numeric::refuse_newer_literal(digits, rest)?;
             if rest.starts_with(is_name) {
                 return Err(syntax(format!(
                     "trailing junk after numeric literal at or near \"{digits}{}\" of jsonpath input",

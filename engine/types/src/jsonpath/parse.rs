@@ -5,6 +5,9 @@ use super::{Accessor, Arithmetic, Comparison, Expr, Invocation, JsonPath, Method
 use crate::Json;
 use crate::error::{Error, Result, SqlState};
 
+/// The methods that PostgreSQL 17 has added.
+const NEWER_METHODS: &str = "bigint boolean date decimal integer number string time time_tz timestamp timestamp_tz";
+
 /// Deepest nesting that is read.
 const MAX_DEPTH: usize = 100;
 /// A chain of operators makes a tree as deep as the chain is long.
@@ -323,6 +326,13 @@ impl<M: From<Method>> Parser<M> {
                 let Some((_, method)) = method else {
                     if name.eq_ignore_ascii_case("datetime") {
                         return self.datetime().map(Some);
+                    }
+                    if NEWER_METHODS.split(' ').any(|newer| newer.eq_ignore_ascii_case(&name)) {
+                        let hint = "Use .double() or .datetime(), or cast the result in SQL.";
+                        return Err(Error::unsupported(
+                            format!("the jsonpath method .{name}() is not supported"),
+                            hint,
+                        ));
                     }
                     self.at -= 1;
                     return Err(self.unexpected());

@@ -20,6 +20,8 @@ mod parse;
 mod round;
 mod wire;
 
+pub use parse::refuse_newer_literal;
+
 use num_bigint::{BigInt, Sign};
 use num_traits::{Signed, ToPrimitive, Zero};
 use std::cmp::Ordering;

@@ -173,3 +173,15 @@ fn write_decimal(f: &mut fmt::Formatter<'_>, negative: bool, digits: &str, scale
     }
     f.write_str(digits)
 }
+
+/// Refuses the forms of a literal that PostgreSQL 16 has added. `rest` is the text that follows its first `digits`.
+pub fn refuse_newer_literal(digits: &str, rest: &str) -> Result<()> {
+    let what = match (digits, rest.as_bytes()) {
+        ("0", [b'x' | b'X', next, ..]) if next.is_ascii_hexdigit() || *next == b'_' => "a hexadecimal literal",
+        ("0", [b'o' | b'O', b'0'..=b'7' | b'_', ..]) => "an octal literal",
+        ("0", [b'b' | b'B', b'0' | b'1' | b'_', ..]) => "a binary literal",
+        (_, [b'_', b'0'..=b'9', ..]) => "an underscore in a number",
+        _ => return Ok(()),
+    };
+    Err(Error::unsupported(format!("{what} is not supported"), "Write the number in plain decimal digits."))
+}

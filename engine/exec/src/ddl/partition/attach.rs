@@ -105,18 +105,22 @@ fn refuse_columns(env: &Env, parent: &Table, child: &Table, is_new: bool) -> Res
         if own.ty != above.ty {
             return mismatch(format!("child table \"{}\" has different type for column \"{name}\"", child.name));
         }
-        if own.nullable && !above.nullable {
+        if own.nullable && !above.nullable || parent.refuses_nulls_in(name) && !child.refuses_nulls_in(name) {
             return mismatch(format!("column \"{name}\" in child table must be marked NOT NULL"));
         }
         if above.generated && !own.generated {
             return mismatch(format!("column \"{name}\" in child table must be a generated column"));
+        }
+        if above.is_virtual != own.is_virtual {
+            return mismatch(format!("column \"{name}\" must be virtual in both tables, or in neither"));
         }
         let shown = |table, column: &Column| column.default.as_ref().map(|it| shown_stored(env, table, it, false));
         if above.generated && !is_new && shown(child, own) != shown(parent, above) {
             return mismatch(format!("column \"{name}\" in child table has a conflicting generation expression"));
         }
     }
-    match parent.checks.iter().find(|check| !is_new && child.checks.iter().all(|own| own.name != check.name)) {
+    let mut checks = parent.checks.iter().filter(|check| !check.is_not_null);
+    match checks.find(|check| !is_new && child.checks.iter().all(|own| own.name != check.name)) {
         Some(check) => mismatch(format!("child table is missing constraint \"{}\"", check.name)),
         None => Ok(()),
     }

@@ -136,10 +136,15 @@ fn has_name(table: &Table, name: &str) -> bool {
 
 async fn inherit_check(writer: &mut Writer<'_, '_>, parent: &Table, above: &Check, id: TableId) -> Result<()> {
     let table = writer.table(id)?;
+    let not_null = above.not_null_column().and_then(|column| parent.column(column));
+    if not_null.is_some_and(|column| table.refuses_nulls_in(&column.name)) {
+        return Ok(());
+    }
     let (name, expression) = (above.name.clone(), above.expression.with_columns(&|id| table.same_column(parent, id)));
     if !has_name(&table, &name) {
         let condition = bind_condition(&writer.view, &table, &expression)?;
-        return constraint::add_check(writer, id, &NewCheck { name, expression, condition }, !above.validated).await;
+        let check = NewCheck { name, expression, condition, is_not_null: above.is_not_null };
+        return constraint::add_check(writer, id, &check, !above.validated).await;
     }
     let shown = |table: &Table, check: &Check| shown_check(writer.context.env, table, check, false);
     let is_same = |own: &Check| {

@@ -2,6 +2,7 @@
 
 use super::partition::first_not;
 use super::{Env, Partition};
+use quorate_function::is_finite;
 use quorate_planner::plan::window::{Frame, FrameBound, FrameExclusion, FrameUnits};
 use quorate_planner::plan::{Expr, Window};
 use quorate_types::error::{Error, Result, SqlState};
@@ -124,6 +125,7 @@ impl<'p> Frames<'p> {
                 Some(limit) if is_nan(limit) && !is_nan(own) && !is_nan(key) => Ordering::Equal,
                 Some(limit) if is_nan(limit) && !is_nan(own) => Ordering::Greater,
                 Some(limit) => key.compare(limit),
+                None if !is_finite(own) && !is_finite(distance) => Ordering::Equal,
                 // The limit is beyond all values of the type except NaN.
                 None if is_less || is_nan(key) => Ordering::Greater,
                 None => Ordering::Less,

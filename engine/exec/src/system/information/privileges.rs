@@ -44,7 +44,7 @@ pub fn relations(rows: &Rows<'_>, of_constraints: bool) -> Relations {
     let without = if of_constraints { Rights::SELECT } else { Rights::NONE };
     let any = |class, id| {
         let rights = actor.rights_on(view, class, id).and(actor.rights_on_any_column(view, id));
-        actor.owns(view, class, id) || !rights.without(without).is_none()
+        actor.owns(view, class, id) || !rights.without(without.and(Rights::MAINTAIN)).is_none()
     };
     relations.tables.retain(|table| any(ObjectClass::Table, table.id.0));
     relations.sequences.retain(|sequence| any(ObjectClass::Sequence, sequence.id.0));
@@ -80,7 +80,7 @@ fn table_privileges(rows: &mut Rows<'_>) {
         let (acl, owner) =
             (rows.env.facts.catalog.acl(ObjectClass::Table, id).into_owned(), owner(rows, ObjectClass::Table, id));
         for item in shown_items(rows, &acl) {
-            for (right, name) in item.rights.each() {
+            for (right, name) in item.rights.common(ObjectClass::Table.all()).each() {
                 rows.push([
                     ("grantor", role_name(rows, item.grantor)),
                     ("grantee", grantee(rows, item.grantee)),

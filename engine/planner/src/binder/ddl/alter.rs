@@ -11,11 +11,12 @@
 use super::alter_type::NewType;
 use super::foresee::foresee;
 use super::key::has_constraint;
+use super::{generated, not_null};
 use crate::binder::Binder;
 use crate::binder::access::owner_spec;
 use crate::binder::scope::{ident, name_parts, name_span};
 use crate::catalog::trigger::Firing;
-use crate::catalog::{Index, Relation, Table};
+use crate::catalog::{Relation, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
 use crate::plan::ddl::AlterAction;
@@ -109,8 +110,12 @@ impl Binder<'_> {
                 }
             };
             for action in actions {
-                if let AlterAction::AddForeignKey { key, not_valid: _ } = &action {
-                    super::generated::refuse_actions(&seen, key)?;
+                match &action {
+                    AlterAction::AddForeignKey { key, not_valid: _ } => generated::refuse_actions(&seen, key)?,
+                    AlterAction::AddPrimaryKey(key) | AlterAction::AddUnique(key) => {
+                        generated::refuse_virtual(&seen, "keys", &key.used_columns())?;
+                    }
+                    _ => {}
                 }
                 foresee(&mut seen, &action);
                 planned.push(action);
@@ -157,6 +162,14 @@ impl Binder<'_> {
 
     fn operation(&mut self, table: &Table, operation: &Op, taken: &mut Vec<String>) -> Result<Option<AlterAction>> {
         let action = match operation {
+            Op::AddConstraint { constraint, not_valid } if let Some(declared) = not_null::declared(constraint) => {
+                return self.add_not_null(table, declared, *not_valid, taken);
+            }
+            Op::DropConstraint { if_exists, name, drop_behavior: _ }
+                if let Some(column) = not_null::dropped(table, name, *if_exists) =>
+            {
+                self.drop_not_null(table, column, name.span)?
+            }
             Op::AddConstraint { constraint, not_valid } => self.add_constraint(table, constraint, *not_valid, taken)?,
             Op::AddColumn { column_keyword: _, if_not_exists, column_def, column_position } => {
                 let hint = "New columns come last; name columns in the order that you want.";
@@ -182,18 +195,7 @@ impl Binder<'_> {
             Op::RenameColumn { old_column_name, new_column_name } => {
                 self.rename_column(table, old_column_name, new_column_name)?
             }
-            Op::RenameConstraint { old_name, new_name } => {
-                let (from, to) = (ident(old_name), ident(new_name));
-                if !has_constraint(table, &from) {
-                    let message = format!("constraint \"{from}\" for table \"{}\" does not exist", table.name);
-                    return self.fail(SqlState::UNDEFINED_OBJECT, message, old_name.span);
-                }
-                if has_constraint(table, &to) {
-                    let message = format!("constraint \"{to}\" for relation \"{}\" already exists", table.name);
-                    return self.fail(SqlState::DUPLICATE_OBJECT, message, new_name.span);
-                }
-                AlterAction::RenameConstraint { from, to }
-            }
+            Op::RenameConstraint { old_name, new_name } => self.rename_constraint(table, old_name, new_name)?,
             Op::ValidateConstraint { name } => return self.validate(table, name),
             Op::DisableTrigger { name } => return self.switch_triggers(table, name, Firing::Disabled),
             Op::EnableTrigger { name } => return self.switch_triggers(table, name, Firing::Origin),
@@ -257,6 +259,19 @@ impl Binder<'_> {
         Ok(AlterAction::RenameColumn { column: table.columns[place].id, name, checks })
     }
 
+    fn rename_constraint(&self, table: &Table, old: &ast::Ident, new: &ast::Ident) -> Result<AlterAction> {
+        let (from, to) = (ident(old), ident(new));
+        let action = match table.not_null_named(&from) {
+            _ if has_constraint(table, &from) => AlterAction::RenameConstraint { from, to: to.clone() },
+            Some(column) => AlterAction::SetNullable { column: column.id, nullable: false, name: Some(to.clone()) },
+            None => {
+                let message = format!("constraint \"{from}\" for table \"{}\" does not exist", table.name);
+                return self.fail(SqlState::UNDEFINED_OBJECT, message, old.span);
+            }
+        };
+        self.refuse_used_name(table, &to, new.span).map(|()| action)
+    }
+
     fn validate(&mut self, table: &Table, name: &ast::Ident) -> Result<Option<AlterAction>> {
         let wanted = ident(name);
         if let Some(check) = table.checks.iter().find(|check| check.name == wanted) {
@@ -266,6 +281,9 @@ impl Binder<'_> {
         }
         if let Some(key) = table.foreign_keys.iter().find(|key| key.name == wanted) {
             return Ok((!key.validated).then_some(AlterAction::Validate { name: wanted, condition: None }));
+        }
+        if table.not_null_named(&wanted).is_some() {
+            return Ok(None);
         }
         let (state, message) = if has_constraint(table, &wanted) {
             let message = format!(
@@ -357,12 +375,13 @@ impl Binder<'_> {
         }
         super::create::refuse_width(table.visible_columns().count() + 1)?;
         let (mut column, serial) = self.column(table, definition, taken)?;
-        if let Some(tree) = super::generated::generation(definition) {
+        if let Some(tree) = generated::generation(definition) {
             let mut after = table.clone();
             let place = after.add_column(column.clone());
             column.default = Some(self.store_generation(&after, place, tree)?);
         }
         let fill = match &column.default {
+            _ if column.is_virtual => None,
             Some(_) if column.generated => Some(self.generated_value(table, &column)?),
             None if !column.ty.has_domain() => None,
             _ => Some(self.default_of(table, &column)?),
@@ -411,23 +430,8 @@ impl Binder<'_> {
         let place = self.altered(table, name)?;
         let column = &table.columns[place];
         match op {
-            A::SetNotNull => Ok(AlterAction::SetNullable { column: column.id, nullable: false }),
-            A::DropNotNull => {
-                let is_in = |index: &Index| index.columns.iter().any(|key| key.column == column.id);
-                let wrong = if column.identity.is_some() {
-                    Some((SqlState::SYNTAX_ERROR, format!("of relation \"{}\" is an identity column", table.name)))
-                } else if table.primary_key().is_some_and(is_in) {
-                    Some((SqlState::INVALID_TABLE_DEFINITION, "is in a primary key".to_owned()))
-                } else if table.identity.index(table).is_some_and(is_in) {
-                    Some((SqlState::INVALID_TABLE_DEFINITION, "is in index used as replica identity".to_owned()))
-                } else {
-                    None
-                };
-                match wrong {
-                    Some((state, wrong)) => self.fail(state, format!("column \"{}\" {wrong}", column.name), name.span),
-                    None => Ok(AlterAction::SetNullable { column: column.id, nullable: true }),
-                }
-            }
+            A::SetNotNull => Ok(AlterAction::SetNullable { column: column.id, nullable: false, name: None }),
+            A::DropNotNull => self.drop_not_null(table, column, name.span),
             A::SetDefault { value: _ } | A::DropDefault if column.identity.is_some() => {
                 let message =
                     format!("column \"{}\" of relation \"{}\" is an identity column", column.name, table.name);

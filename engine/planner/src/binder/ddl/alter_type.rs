@@ -56,6 +56,7 @@ impl Binder<'_> {
                 following.push(AlterAction::SetDefault { column: id, default: None });
             }
             let column = &after.columns[place];
+            column.default.iter().try_for_each(|text| super::generated::refuse_users_code(&after, column, text))?;
             let default =
                 if column.generated { self.generated_value(table, column) } else { self.default_of(table, column) };
             if default.is_err() {
@@ -180,7 +181,7 @@ impl Binder<'_> {
                 return Err(self.at(error, name.span));
             }
         }
-        let validated = |check: &&TableCheck| after.checks.iter().any(|it| it.name == check.name && it.validated);
+        let validated = |check: &&TableCheck| after.checks.iter().all(|it| it.name != check.name || it.validated);
         let checks = checks.iter().filter(validated).cloned().collect();
         let foreign_keys =
             foreign_keys.into_iter().filter(|check| check.key.validated && check.parent.id != after.id).collect();
@@ -208,8 +209,14 @@ impl Binder<'_> {
             let message = "cannot specify USING when altering type of generated column".to_owned();
             return self.fail(SqlState::INVALID_COLUMN_DEFINITION, message, name.span);
         }
+        if column.is_virtual {
+            // No stored value changes, but a conversion checks the constraints on the new values.
+            let is_checked = |check: &crate::catalog::Check| check.expression.columns().contains(&column.id);
+            return Ok((!column.nullable || table.checks.iter().any(is_checked)).then(|| Expr::null(ty.clone())));
+        }
         if let Some(using) = using {
-            let bound = self.row_expr(table, using, "transform expressions")?;
+            let mut bound = self.row_expr(table, using, "transform expressions")?;
+            self.inline_virtual(table, 0, &mut bound)?;
             return self.assign_named(bound, ty, Some(&column.name), using.span()).map(Some);
         }
         // The type decides whether entries hold a column that their index includes.

@@ -1,7 +1,7 @@
 //! CREATE, ALTER and DROP COLLATION.
 
 use crate::binder::Binder;
-use crate::binder::expr::collation::usable;
+use crate::binder::expr::collation::{builtin_locale, usable};
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{SchemaId, UserCollation};
@@ -92,6 +92,7 @@ impl Binder<'_> {
         let locale = match source.name() {
             "default" => return Err(invalid_definition("collation \"default\" cannot be copied")),
             "ucs_basic" => "C",
+            "pg_c_utf8" => "C.UTF-8",
             other => other,
         };
         let libc = icu.is_none().then(|| (locale.to_owned(), locale.to_owned()));
@@ -136,6 +137,12 @@ fn named_options<const N: usize>(options: &Options, names: [&str; N]) -> Result<
             (None, _) if name == "version" => {
                 return Err(Error::unsupported("VERSION of a collation is not supported", "Leave it out."));
             }
+            (None, _) if name == "rules" => {
+                return Err(Error::unsupported(
+                    "RULES of a collation are not supported",
+                    "Use the keywords of a locale.",
+                ));
+            }
             (None, _) => format!("collation attribute \"{name}\" not recognized"),
             (Some(at), _) if values[at].is_some() => "conflicting or redundant options".to_owned(),
             (Some(_), None) if name != "deterministic" => format!("{name} requires a parameter"),
@@ -178,13 +185,22 @@ fn with_options(options: &Options) -> Result<UserCollation> {
             let rules = of_libc(&ctype).and(of_libc(&collate))?.rules().0;
             Ok(UserCollation { libc: Some((collate, ctype)), rules, ..UserCollation::default() })
         }
+        Some("builtin") => {
+            let locale = builtin_locale(&given(None, "locale")?)?;
+            if !is_deterministic {
+                return Err(Error::unsupported("a builtin collation must be deterministic", "Use provider = icu."));
+            }
+            Ok(UserCollation { libc: Some((locale.clone(), locale)), ..UserCollation::default() })
+        }
         Some(other) => Err(invalid_definition(format!("unrecognized collation provider: {other}"))),
     }
 }
 
 /// The built-in collation for a locale of the operating system, such as `en_US.UTF-8`.
 fn of_libc(locale: &str) -> Result<Collation> {
-    let is_locale = |found: &Collation| !found.name().ends_with("-x-icu") && !matches!(locale, "default" | "ucs_basic");
+    let is_locale = |found: &Collation| {
+        !found.name().ends_with("-x-icu") && !matches!(locale, "default" | "ucs_basic" | "pg_c_utf8")
+    };
     Collation::named(locale).filter(is_locale).ok_or_else(|| {
         Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("could not create locale \"{locale}\""))
             .with_hint("Write it like en_US.UTF-8, or use provider = icu.")

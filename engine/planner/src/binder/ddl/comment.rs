@@ -109,6 +109,10 @@ impl Binder<'_> {
         let key = || table.foreign_keys.iter().find(|key| key.name == wanted).map(|key| (key.id, 0));
         match index.or_else(check).or_else(key) {
             Some(found) => Ok(found),
+            None if table.not_null_named(&wanted).is_some() => {
+                let message = "a comment on a NOT NULL constraint is not supported";
+                Err(self.at(quorate_types::error::Error::unsupported(message, "Comment on the column."), name.span))
+            }
             None => {
                 let message = format!("constraint \"{wanted}\" for table \"{}\" does not exist", table.name);
                 self.fail(SqlState::UNDEFINED_OBJECT, message, name.span)

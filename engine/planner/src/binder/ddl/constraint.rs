@@ -26,7 +26,7 @@ pub(in crate::binder) fn parse_expr(text: &str) -> Result<ast::Expr> {
 }
 
 impl Binder<'_> {
-    /// The CHECK constraints of a table over its rows.
+    /// The conditions on the rows of a table: its CHECK constraints, and NOT NULL of its virtual columns.
     pub(in crate::binder) fn checks(&mut self, table: &Table) -> Result<Vec<TableCheck>> {
         let mut checks = Vec::with_capacity(table.checks.len());
         for check in &table.checks {
@@ -34,6 +34,12 @@ impl Binder<'_> {
                 name: check.name.clone(),
                 condition: self.stored_condition(table, &check.expression)?,
             });
+        }
+        for (place, column) in table.visible_columns().filter(|(_, column)| column.is_virtual && !column.nullable) {
+            let (left, right) = (Expr::column(place, column.ty.clone()), Expr::null(column.ty.clone()));
+            let mut condition = Expr::Distinct { left: Box::new(left), right: Box::new(right), negated: false };
+            self.inline_virtual(table, 0, &mut condition)?;
+            checks.push(TableCheck { name: table.not_null_name(column), condition });
         }
         Ok(checks)
     }
@@ -120,7 +126,7 @@ impl Binder<'_> {
         // NO INHERIT: a partition has all checks of its parent.
         let ast::CheckConstraint { name, expr: tree, no_inherit: _, enforced } = check;
         self.refuse(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", tree.span())?;
-        let (expression, condition) = self.store_condition(table, tree, "CHECK")?;
+        let (expression, mut condition) = self.store_condition(table, tree, "CHECK")?;
         let mut places = BTreeSet::new();
         condition.walk(&mut |part| {
             if let Expr::Column { slot, .. } = part {
@@ -135,7 +141,8 @@ impl Binder<'_> {
             }
         };
         taken.push(name.clone());
-        Ok(NewCheck { name, expression, condition })
+        self.inline_virtual(table, 0, &mut condition)?;
+        Ok(NewCheck { name, expression, condition, is_not_null: false })
     }
 
     /// Binds a new foreign key. `table` is the child, which may not exist yet.

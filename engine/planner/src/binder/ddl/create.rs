@@ -9,7 +9,7 @@ use crate::binder::expr::data_type;
 use crate::binder::scope::{ident, name_span};
 use crate::binder::{Binder, Bound};
 use crate::catalog::{Column, ColumnId, Identity, Index, SequenceOptions, Stored, Table, TableId};
-use crate::parser::Like;
+use crate::parser::{Like, Mark};
 use crate::plan::Ddl;
 use crate::plan::ddl::{CreateTable, NewIndex};
 use crate::plan::logical::Query;
@@ -49,11 +49,13 @@ impl Binder<'_> {
         let mut taken = vec![table.name.clone()];
         let mut made = CreateTable::plain(schema, table.name.clone(), Vec::new());
         let copies = self.columns_of_table(&mut table, create, likes, &mut made, &mut taken)?;
+        self.not_nulls_of_table(&mut table, &create.constraints)?;
         self.keys_of_table(&mut table, create, &mut made, &mut taken)?;
         copies.iter().try_for_each(|copy| self.copy_indexes(copy, &mut table, &mut made, &mut taken))?;
         self.other_constraints(&table, create, &mut made, &mut taken)?;
         copies.iter().try_for_each(|copy| self.copy_checks(copy, &table, &mut made))?;
         made.foreign_keys.iter().try_for_each(|key| generated::refuse_actions(&table, key))?;
+        table.all_indexes().try_for_each(|key| generated::refuse_virtual(&table, "keys", &key.used_columns()))?;
         made.columns = table.columns;
         Ok(Bound::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), None))
     }
@@ -230,8 +232,13 @@ impl Binder<'_> {
         let mut column = Column { id, ..Column::new(&name, ty) };
         let mut declared = Declared { nullable: serial.as_ref().map(|_| false), has_default: serial.is_some() };
         let mut sequence = serial.map(SequenceOptions::ascending);
-        for ast::ColumnOptionDef { name: _, option } in options {
+        for ast::ColumnOptionDef { name, option } in options {
             self.column_option(table, &mut column, &mut declared, &mut sequence, option, span)?;
+            match (name, option) {
+                (Some(name), ast::ColumnOption::NotNull) => column.not_null_name = ident(name),
+                (Some(name), _) => column.is_virtual |= Mark::of_name(&name.value) == Some(Mark::Virtual),
+                (None, _) => {}
+            }
         }
         column.nullable = declared.nullable.unwrap_or(true);
         let sequence = sequence.map(|options| {
@@ -272,13 +279,10 @@ impl Binder<'_> {
                 generated_as,
                 sequence_options,
                 generation_expr,
-                generation_expr_mode,
+                generation_expr_mode: _, // always STORED; a mark tells a virtual column
                 generated_keyword: _,
             } => {
                 if generation_expr.is_some() {
-                    if *generation_expr_mode != Some(ast::GeneratedExpressionMode::Stored) {
-                        return self.fail(SqlState::SYNTAX_ERROR, twice("STORED is missing"), span);
-                    }
                     if declared.has_default {
                         return self.fail(
                             SqlState::SYNTAX_ERROR,
@@ -448,6 +452,7 @@ impl Binder<'_> {
         }
         for constraint in &create.constraints {
             match constraint {
+                _ if super::not_null::declared(constraint).is_some() => {}
                 ast::TableConstraint::Check(check) => {
                     made.checks.push(self.new_check(table, None, check, taken)?);
                 }

@@ -62,8 +62,8 @@ impl Binder<'_> {
         let (fits, hint) = match option {
             "encoding" => (["utf8", "utf-8", "unicode", "6"].contains(&lower.as_str()), "Use UTF8."),
             "tablespace" => (value == "pg_default", "There is one place for data."),
-            "strategy" | "locale" | "lc_collate" | "lc_ctype" | "icu_locale" => (true, ""),
-            "locale_provider" => (lower == "libc" || lower == "icu", "Use libc or icu."),
+            "strategy" | "locale" | "lc_collate" | "lc_ctype" | "icu_locale" | "builtin_locale" => (true, ""),
+            "locale_provider" => (["libc", "icu", "builtin"].contains(&lower.as_str()), "Use libc, icu or builtin."),
             "allow_connections" => (["true", "on", "1"].contains(&lower.as_str()), "Leave it out."),
             "connection_limit" => (value == "-1", "Leave it out."),
             _ => (false, "Leave it out."),

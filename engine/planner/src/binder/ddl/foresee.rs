@@ -36,7 +36,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
         AlterAction::AddUnique(key) => table.indexes.push(key.clone()),
         AlterAction::AddCheck { check, not_valid } => {
             let (name, expression) = (check.name.clone(), check.expression.clone());
-            table.checks.push(Check { id: 0, name, expression, validated: !not_valid });
+            table.checks.push(Check { id: 0, name, expression, validated: !not_valid, is_not_null: check.is_not_null });
         }
         AlterAction::AddForeignKey { key, not_valid } => table.foreign_keys.push(key.descriptor(table.id, !not_valid)),
         AlterAction::DropConstraint { name, cascade: _ } if table.primary.name == *name => lose_primary_key(table),
@@ -48,7 +48,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
         AlterAction::SetDefault { column, default } => {
             change(table, column, &|column| column.set_default(default.clone()));
         }
-        AlterAction::SetNullable { column, nullable } => change(table, column, &|column| column.nullable = *nullable),
+        AlterAction::SetNullable { column, nullable, name } => table.set_nullable(*column, *nullable, name.as_deref()),
         AlterAction::SetTypes { types, convert } => {
             convert.iter().for_each(|convert| table.replace_texts(&convert.texts));
             for (column, ty) in types {

@@ -1,9 +1,12 @@
-//! Generated columns: `GENERATED ALWAYS AS (expression) STORED`.
+//! Generated columns: `GENERATED ALWAYS AS (expression) [STORED | VIRTUAL]`.
 //!
-//! A statement gives such a column NULL, and the row writer computes it over the finished row (`WriteRules::generated`).
+//! A statement gives such a column NULL, and the row writer computes a stored one over the finished row
+//! (`WriteRules::generated`). A virtual one is computed where it is read (`binder/virtual_columns.rs`).
 
 use crate::binder::Binder;
-use crate::catalog::{Column, ForeignKeyRule, Stored, Table};
+use crate::catalog::stored::Used;
+use crate::catalog::user_type::definer;
+use crate::catalog::{Column, ColumnId, ForeignKeyRule, Stored, Table};
 use crate::plan::Expr;
 use crate::plan::ddl::{AlterAction, NewForeignKey};
 use quorate_types::error::{Error, Result, SqlState};
@@ -57,19 +60,25 @@ impl Binder<'_> {
                 tree.span(),
             );
         }
-        self.store(tree, &|binder, tree| binder.column_value(Some(table), column, tree))
+        let stored = self.store(tree, &|binder, tree| binder.column_value(Some(table), column, tree))?;
+        refuse_users_code(table, column, &stored).map_err(|error| self.at(error, tree.span()))?;
+        Ok(stored)
     }
 
     /// The value of a generated column over a row of its table.
-    pub(super) fn generated_value(&mut self, table: &Table, column: &Column) -> Result<Expr> {
+    pub(in crate::binder) fn generated_value(&mut self, table: &Table, column: &Column) -> Result<Expr> {
         let stored = column.default.as_ref().ok_or_else(|| Error::internal("a generated column has no expression"))?;
         self.with_stored(Some(table), stored, |binder, tree| binder.column_value(Some(table), column, tree))
     }
 
-    /// The positions and expressions of all generated columns of a table.
+    /// The positions and stored values of all generated columns of a table. A virtual one is NULL, whatever a trigger has set.
     pub(in crate::binder) fn generated_values(&mut self, table: &Table) -> Result<Vec<(usize, Expr)>> {
         let generated = table.visible_columns().filter(|(_, column)| column.generated);
-        generated.map(|(place, column)| Ok((place, self.generated_value(table, column)?))).collect()
+        let mut stored = |column: &Column| match column.is_virtual {
+            true => Ok(Expr::null(column.ty.clone())),
+            false => self.generated_value(table, column),
+        };
+        generated.map(|(place, column)| Ok((place, stored(column)?))).collect()
     }
 
     /// ALTER COLUMN ... DROP EXPRESSION: the values stay.
@@ -80,6 +89,8 @@ impl Binder<'_> {
         if_exists: bool,
     ) -> Result<Option<AlterAction>> {
         let column = &table.columns[self.altered(table, name)?];
+        let hint = "Add an ordinary column, and fill it with UPDATE.";
+        self.refuse(column.is_virtual, "DROP EXPRESSION of a virtual generated column", hint, name.span)?;
         if column.generated {
             return Ok(Some(AlterAction::SetDefault { column: column.id, default: None }));
         }
@@ -105,9 +116,38 @@ pub(in crate::binder) fn add_changed(table: &Table, set: &mut Vec<(usize, Expr)>
     }
 }
 
-/// A foreign key cannot set a generated column.
+/// A virtual column is computed for whichever role reads it, so it must run no code of the table's owner.
+pub(super) fn refuse_users_code(table: &Table, column: &Column, expression: &Stored) -> Result<()> {
+    if !column.is_virtual {
+        return Ok(());
+    }
+    let (used, inputs) = (expression.uses(), expression.columns());
+    let mut columns = inputs.iter().filter_map(|id| table.column(*id)).chain([column]);
+    let what = if used.iter().any(|it| matches!(it, Used::Routine(_))) {
+        "function"
+    } else if used.iter().any(|it| matches!(it, Used::Type(_)))
+        || columns.any(|it| it.ty.any_part(&|part| definer(part.oid()).is_some()))
+    {
+        "type"
+    } else {
+        return Ok(());
+    };
+    let message = format!("virtual generated column \"{}\" cannot use a user-defined {what}", column.name);
+    Err(Error::unsupported(message, "Make the column STORED."))
+}
+
+/// Refuses virtual columns in indexes or keys, which `what` names.
+pub(super) fn refuse_virtual(table: &Table, what: &str, columns: &[ColumnId]) -> Result<()> {
+    if !columns.iter().filter_map(|id| table.column(*id)).any(|column| column.is_virtual) {
+        return Ok(());
+    }
+    Err(Error::unsupported(format!("{what} on virtual generated columns are not supported"), "Make the column STORED."))
+}
+
+/// A foreign key cannot set a generated column, nor have a virtual one.
 pub(super) fn refuse_actions(table: &Table, key: &NewForeignKey) -> Result<()> {
     use ForeignKeyRule as R;
+    refuse_virtual(table, "foreign key constraints", &key.columns)?;
     let event = match (key.on_update, key.on_delete) {
         _ if !key.columns.iter().filter_map(|id| table.column(*id)).any(|column| column.generated) => return Ok(()),
         (R::SetNull | R::SetDefault | R::Cascade, _) => "UPDATE",

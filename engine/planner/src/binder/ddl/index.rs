@@ -85,6 +85,7 @@ impl Binder<'_> {
             self.add_index_key(&table, &mut index, key)?;
         }
         refuse_beyond_method(&index)?;
+        super::generated::refuse_virtual(&table, "indexes", &index.used_columns())?;
         self.fit_keys(&table, &mut index, span)?;
         index.name = name.unwrap_or_else(|| {
             let names = index_column_names(&table, &index);

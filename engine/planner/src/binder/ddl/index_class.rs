@@ -9,7 +9,7 @@ use crate::catalog::{
 };
 use crate::plan::ddl::AlterAction;
 use crate::plan::partition::PartitionDdl;
-use crate::plan::{Ddl, Expr};
+use crate::plan::{Ddl, Expr, Need};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Collation, Type, collation, interrupt};
 use sqlparser::ast::{self, Spanned};
@@ -138,7 +138,7 @@ impl Binder<'_> {
     pub(super) fn reindex(&mut self, name: &ast::ObjectName, of_table: bool) -> Result<Ddl> {
         self.tag = "REINDEX";
         let relation = self.relation(name)?;
-        self.need_relation(&relation, false);
+        self.need(Need::Maintain(relation.oid()));
         let (table, only) = match relation {
             Relation::Table(table) if of_table && table.plain_view().is_none() => (table, None),
             Relation::Index(table, id) if !of_table => (table, Some(id)),

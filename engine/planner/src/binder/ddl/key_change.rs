@@ -38,6 +38,8 @@ impl Binder<'_> {
     ) -> Result<AlterAction> {
         let (wanted, deferral) = (ident(name), self.deferral(characteristics)?);
         if table.foreign_keys.iter().any(|key| key.name == wanted) {
+            let is_enforced = characteristics.is_some_and(|it| it.enforced.is_some());
+            self.refuse(is_enforced, "ALTER CONSTRAINT ... ENFORCED", "Every foreign key is enforced.", name.span)?;
             return Ok(AlterAction::Keys(KeyChange::SetDeferral { name: wanted, deferral }));
         }
         let (state, wrong) = match has_constraint(table, &wanted) {

@@ -59,7 +59,12 @@ impl Binder<'_> {
                     span,
                 );
             }
-            let mut column = Column { nullable: old.nullable, ..Column::new(&old.name, old.ty.clone()) };
+            let mut column = Column::new(&old.name, old.ty.clone());
+            // The new table has no rows, so a constraint that was NOT VALID is valid for it.
+            (column.nullable, column.not_null_name) = match source.pending_not_null(old.id) {
+                Some(check) => (false, check.name.clone()),
+                None => (old.nullable, old.not_null_name.clone()),
+            };
             if let Some(sequence) = self.identity_sequence(&source, old.id).filter(|_| like.includes("identity")) {
                 let name = self.choose_name(table.schema, &table.name, Some(&old.name), "seq", taken);
                 taken.push(name.clone());
@@ -67,7 +72,7 @@ impl Binder<'_> {
                 column.identity = old.identity;
             } else if old.identity.is_none() && like.includes(if old.generated { "generated" } else { "defaults" }) {
                 column.default = old.default.as_ref().map(|default| default.with_columns(&|id| copy.id_of(id)));
-                column.generated = old.generated;
+                (column.generated, column.is_virtual) = (old.generated, old.is_virtual);
             }
             self.copy_comment(&copy, (source.id.0, old.id.0), CommentOn::Column(copy.id_of(old.id)), made);
             table.add_column(column);
@@ -145,7 +150,7 @@ impl Binder<'_> {
 
     /// Copies the CHECK constraints of the source, with their names.
     pub(super) fn copy_checks(&mut self, copy: &Copy<'_>, table: &Table, made: &mut CreateTable) -> Result<()> {
-        for check in copy.source.checks.iter().filter(|_| copy.like.includes("constraints")) {
+        for check in copy.source.checks.iter().filter(|check| copy.like.includes("constraints") && !check.is_not_null) {
             let name = check.name.clone();
             if has_constraint(table, &name) || made.checks.iter().any(|known| known.name == name) {
                 let message = format!("constraint \"{name}\" for relation \"{}\" already exists", table.name);
@@ -154,7 +159,7 @@ impl Binder<'_> {
             let expression = check.expression.with_columns(&|id| copy.id_of(id));
             let condition = self.stored_condition(table, &expression)?;
             self.copy_comment(copy, (check.id, 0), CommentOn::Check(name.clone()), made);
-            made.checks.push(NewCheck { name, expression, condition });
+            made.checks.push(NewCheck { name, expression, condition, is_not_null: false });
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 //! ```text
 //!   tables        create.rs, like.rs, temporary.rs, alter.rs, alter_type.rs, foresee.rs (the effect of an action)
 //!   columns       generated.rs, identity.rs
-//!   constraints   key.rs (PRIMARY KEY, UNIQUE), key_change.rs, constraint.rs (CHECK, foreign keys)
+//!   constraints   key.rs (PRIMARY KEY, UNIQUE), key_change.rs, constraint.rs (CHECK, foreign keys), not_null.rs
 //!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX), index_vector.rs
 //!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs, collation.rs
 //!   replication   publication.rs, publication_entry.rs, replica_identity.rs
@@ -37,6 +37,7 @@ mod index_vector;
 pub(super) mod key;
 mod key_change;
 mod like;
+pub(super) mod not_null;
 mod publication;
 mod publication_entry;
 mod replica_identity;

@@ -201,6 +201,10 @@ fn set_options(publication: &mut Publication, options: &Options) -> Result<()> {
                 let flag = Value::parse(value.unwrap_or("true"), &Type::Bool, &TypeContext::default());
                 publication.via_root = flag.map_err(|_| invalid(format!("{name} requires a Boolean value")))?.is_true();
             }
+            ("publish_generated_columns", _) => {
+                let hint = "Leave it out, and let the subscriber compute these columns.";
+                return Err(Error::unsupported("publish_generated_columns is not supported", hint));
+            }
             _ => return Err(invalid(format!("unrecognized publication parameter: \"{name}\""))),
         }
     }

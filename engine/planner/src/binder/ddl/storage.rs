@@ -123,6 +123,9 @@ impl Binder<'_> {
         // Long values are not stored apart, so there is no table that `toast.` could mean.
         for (name, value) in given.iter().filter(|(name, _)| name != "oids" && !name.starts_with("toast.")) {
             let (value, described) = (value.as_deref().unwrap_or("true").trim(), described(name));
+            if name == "vacuum_max_eager_freeze_failure_rate" {
+                return Err(Error::unsupported(format!("{name} is not supported"), "Leave it out."));
+            }
             if described.is_none() && !name.starts_with("autovacuum_") && !name.starts_with("toast") {
                 return Err(Error::new(
                     SqlState::INVALID_PARAMETER_VALUE,

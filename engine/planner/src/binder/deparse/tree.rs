@@ -4,6 +4,7 @@ use super::cast::constant;
 use super::quantified::Quantified;
 use super::without_form;
 use crate::binder::Binder;
+use crate::binder::expr::newer::JsonTest;
 use crate::binder::expr::operator_schema::comparison_extension;
 use crate::binder::expr::{functions, operator, symmetric_bound};
 use crate::binder::scope::ident;
@@ -137,6 +138,9 @@ impl Binder<'_> {
             E::IsNotFalse(input) => self.shown_test(input, "IS NOT FALSE"),
             E::IsUnknown(input) => self.shown_test(input, "IS UNKNOWN"),
             E::IsNotUnknown(input) => self.shown_test(input, "IS NOT UNKNOWN"),
+            E::IsJson { expr: input, kind, unique_keys, negated: not } => {
+                Ok(negated(self.shown_json_test(input, JsonTest::new(*kind, *unique_keys))?, *not))
+            }
             E::IsDistinctFrom(left, right) => self.shown_distinct(left, right),
             E::IsNotDistinctFrom(left, right) => Ok(negated(self.shown_distinct(left, right)?, true)),
             E::Between { expr: input, negated: not, low, high } => self.shown_between(input, *not, low, high),
@@ -285,6 +289,12 @@ impl Binder<'_> {
         let asked = if test.ends_with("NULL") { Type::Unknown } else { Type::Bool };
         let shown = self.shown(input)?;
         Ok((Tree::Test { input: Box::new(self.as_type(shown, &asked)), test }, Type::Bool))
+    }
+
+    fn shown_json_test(&mut self, input: &ast::Expr, test: JsonTest) -> Result<Typed> {
+        let shown = self.shown(input)?;
+        let asked = if shown.1.is_string() { Type::Text } else { Type::Unknown };
+        Ok((Tree::Test { input: Box::new(self.as_type(shown, &asked)), test: test.words() }, Type::Bool))
     }
 
     fn shown_distinct(&mut self, left: &ast::Expr, right: &ast::Expr) -> Result<Typed> {

@@ -1,6 +1,7 @@
 //! ON CONFLICT and RETURNING: expressions over the existing row and the proposed one.
 
 use super::row_assignment::RowValue;
+use crate::binder::expr::newer;
 use crate::binder::query::select::extended;
 use crate::binder::scope::{Level, Scope, ScopeColumn, ScopeTable, name_span};
 use crate::binder::{Binder, OutputColumn};
@@ -88,25 +89,35 @@ impl Binder<'_> {
         };
         self.levels.pop();
         let (mut set, mut filter) = (set?, filter?);
-        let query = self.conflict_query(&mut set, &mut filter);
+        let query = self.conflict_query(table, [old.cols, excluded.cols], &mut set, &mut filter)?;
         for expr in set.iter_mut().map(|(_, expr)| expr).chain(&mut filter).filter(|_| query.is_none()) {
             self.to_slots(expr, &slots)?;
+            self.inline_virtual(table, 0, expr)?;
+            self.inline_virtual(table, table.columns.len(), expr)?;
         }
-        let query = query.map(|cte| (cte, old.cols.iter().chain(&excluded.cols).map(|col| col.id).collect()));
         let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
         let lock = if table.has_key_among(&changed) { LockMode::Update } else { LockMode::NoKeyUpdate };
         Ok(ConflictUpdate { set, filter, query, lock })
     }
 
     /// Moves SET and WHERE of DO UPDATE into a query if they have subqueries; see [`ConflictUpdate::query`].
-    fn conflict_query(&mut self, set: &mut [(usize, Expr)], filter: &mut Option<Expr>) -> Option<CteId> {
+    fn conflict_query(
+        &mut self,
+        table: &Table,
+        mut rows: [Vec<Col>; 2],
+        set: &mut [(usize, Expr)],
+        filter: &mut Option<Expr>,
+    ) -> Result<Option<(CteId, Vec<ColId>)>> {
         set.iter_mut().map(|(_, expr)| expr).chain(&mut *filter).for_each(|expr| self.inline_computed(expr));
         let mut exprs = set.iter().map(|(_, expr)| expr).chain(&*filter);
         if !exprs.any(|expr| expr.any(&mut |part| matches!(part, Expr::Subquery(_)))) {
-            return None;
+            return Ok(None);
         }
-        let one_row = Box::new(Rel::Values { rows: vec![Vec::new()], columns: Vec::new() });
-        let rel = Rel::Filter { input: one_row, predicate: filter.take().unwrap_or(Expr::bool(true)) };
+        let mut one_row = Rel::Values { rows: vec![Vec::new()], columns: Vec::new() };
+        for row in &mut rows {
+            one_row = extended(one_row, self.take_virtual(table, row)?);
+        }
+        let rel = Rel::Filter { input: Box::new(one_row), predicate: filter.take().unwrap_or(Expr::bool(true)) };
         let (rel, mut values) = (extended(rel, self.shared_rows(set)), Vec::new());
         for (slot, (_, expr)) in set.iter_mut().enumerate() {
             let result = Expr::column(slot, expr.ty().clone());
@@ -114,7 +125,7 @@ impl Binder<'_> {
         }
         let columns = values.iter().map(|(col, _)| col.clone()).collect();
         self.cte_queries.push(Query { rel: extended(rel, values), columns });
-        Some(CteId(self.cte_queries.len() - 1))
+        Ok(Some((CteId(self.cte_queries.len() - 1), rows.iter().flatten().map(|col| col.id).collect())))
     }
 
     /// Binds SET: column positions and values, cast to the columns' types.
@@ -244,13 +255,14 @@ impl Binder<'_> {
         let mut exprs = bound?;
         for expr in &mut exprs {
             self.to_slots(expr, &slots)?;
+            self.inline_virtual(table, 0, expr)?;
         }
         Ok(Some(exprs))
     }
 
     /// Binds RETURNING in the current level and notes the columns of the result.
     pub(super) fn returning_items(&mut self, list: &[ast::SelectItem]) -> Result<Vec<Expr>> {
-        let items = self.items(list)?;
+        let items = self.items(list).map_err(newer::in_returning)?;
         let mut exprs = Vec::with_capacity(items.len());
         let mut columns = Vec::with_capacity(items.len());
         for item in items {

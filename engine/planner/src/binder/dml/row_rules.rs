@@ -23,3 +23,9 @@ pub fn bind_row_rules(catalog: &CatalogView, table: &Table) -> Result<(Vec<Table
 pub fn bind_domain_rules(catalog: &CatalogView, table: &Table, place: usize, domain: u32) -> Result<Vec<ValueRule>> {
     outside(catalog, table, |binder| binder.stored_rules(&table.columns[place].ty, domain))
 }
+
+/// The value of the column at position `place` over a stored row.
+pub fn bind_value(catalog: &CatalogView, table: &Table, place: usize) -> Result<Expr> {
+    let mut value = Expr::column(place, table.columns[place].ty.clone());
+    outside(catalog, table, |binder| binder.inline_virtual(table, 0, &mut value)).map(|()| value)
+}

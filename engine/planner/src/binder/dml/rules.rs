@@ -72,6 +72,9 @@ impl Binder<'_> {
                 rules.generated = self.generated_values(table)?;
             }
             rules.check_options = self.check_options(table)?;
+            for option in &mut rules.check_options {
+                self.inline_virtual_in(table, &mut option.condition)?;
+            }
             rules.checks = self.checks(table)?;
             rules.above = crate::binder::partition::splits_above(self.context.catalog, table)?;
             let changed = (!sets_all).then_some(writes.updates);

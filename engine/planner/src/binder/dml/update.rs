@@ -69,7 +69,7 @@ impl Binder<'_> {
             weaken_lock(&mut rel);
         }
         let first = cols.first().map(|col| col.id);
-        let (query, set, returning) = self.change_query(cols, rel, set, returning)?;
+        let (query, set, returning) = self.change_query((&table, cols), rel, set, returning)?;
         let mut update = plan::Update {
             source: super::insert::no_source(),
             passed: Vec::new(),
@@ -118,7 +118,7 @@ impl Binder<'_> {
         self.levels.pop();
         let Target { table, alias: _, cols, rel } = target;
         let first = cols.first().map(|col| col.id);
-        let (query, _, returning) = self.change_query(cols, rel, Vec::new(), returning?)?;
+        let (query, _, returning) = self.change_query((&table, cols), rel, Vec::new(), returning?)?;
         let mut delete = plan::Delete {
             source: super::insert::no_source(),
             passed: Vec::new(),
@@ -233,7 +233,7 @@ impl Binder<'_> {
     /// its slots.
     fn change_query(
         &mut self,
-        cols: Vec<Col>,
+        (table, cols): (&Table, Vec<Col>),
         mut rel: Rel,
         mut set: Vec<(usize, Expr)>,
         mut returning: Option<Vec<Expr>>,
@@ -267,6 +267,7 @@ impl Binder<'_> {
         let slots = slots(columns.iter());
         for expr in set.iter_mut().map(|(_, expr)| expr).chain(returning.iter_mut().flatten()) {
             self.to_slots(expr, &slots)?;
+            self.inline_virtual(table, 0, expr)?;
         }
         Ok((Query { rel, columns }, set, returning))
     }

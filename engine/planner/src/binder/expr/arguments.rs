@@ -138,6 +138,9 @@ impl Binder<'_> {
             let hint = format!("It comes with CREATE EXTENSION {}.", crate::catalog::quote_ident(extension.name));
             return Some(self.at(error.with_hint(hint), span));
         }
+        if quorate_function::is_sql_json(name) {
+            return Some(self.at(super::newer::sql_json(name), span));
+        }
         let message = format!("function {name} is not supported");
         let hint = "The page \"Functions\" of the manual lists the functions that exist.";
         // These are syntax in PostgreSQL, and so not among its functions.

@@ -2,6 +2,7 @@
 
 use super::collation::from_sort_key;
 use super::functions::{self, Choice};
+use super::newer;
 use super::operator_schema::comparison_extension;
 use crate::binder::query::refuse::SortBy;
 use crate::binder::query::select::holds_constant;
@@ -75,6 +76,11 @@ impl Binder<'_> {
             return self.aggregate(aggregate, &call);
         }
         if call.distinct || call.star || call.filter.is_some() || !call.order_by.is_empty() {
+            if functions::scalar(&call.name).is_none()
+                && let Some(refusal) = self.missing_builtin(&call.name, call.span)
+            {
+                return Err(refusal);
+            }
             let message = format!("{}(...) is not an aggregate function", call.name);
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
         }
@@ -219,6 +225,11 @@ impl Binder<'_> {
 
     pub(in crate::binder) fn no_function(&self, name: &str, types: &[Type], span: Span) -> Error {
         let shown: Vec<String> = types.iter().map(Type::sql_name).collect();
+        if newer::is_overload(name, types) {
+            let message = format!("function {name}({}) is not supported", shown.join(", "));
+            let hint = "The page \"Functions\" of the manual lists the arguments that it takes.";
+            return self.at(Error::unsupported(message, hint), span);
+        }
         let message = format!("function {name}({}) does not exist", shown.join(", "));
         let known = functions::scalar(name).is_some() || functions::aggregate(name).is_some();
         if let Some(error) = self.missing_builtin(name, span).filter(|_| !known) {
@@ -426,6 +437,9 @@ impl Binder<'_> {
             call.bare = true;
             return Ok(call);
         };
+        if newer::has_json_clauses(&call.name, list) {
+            return Err(self.at(newer::sql_json(&call.name), span));
+        }
         let ast::FunctionArgumentList { duplicate_treatment, args, clauses } = list;
         call.distinct = *duplicate_treatment == Some(ast::DuplicateTreatment::Distinct);
         for clause in clauses {

@@ -51,17 +51,52 @@ pub(in crate::binder) fn usable(collation: Collation) -> Result<Collation> {
     Err(Error::unsupported(message, "Enable the feature \"icu\" of the crate quorate."))
 }
 
+fn no_full_case_mapping() -> Error {
+    let hint = "Use pg_c_utf8, or the locale C.UTF-8. They have the same order, but map no letter to several.";
+    Error::unsupported("the collation pg_unicode_fast is not supported", hint)
+}
+
+/// The locale of libc that orders as one of the provider `builtin` does. Catalogs show that one, which pg_dump 15 can write.
+pub(in crate::binder) fn builtin_locale(name: &str) -> Result<String> {
+    match name {
+        "C" => Ok(name.to_owned()),
+        "C.UTF-8" | "C.UTF8" => Ok("C.UTF-8".to_owned()),
+        "PG_UNICODE_FAST" => Err(no_full_case_mapping()),
+        _ => {
+            Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("invalid locale name \"{name}\" for builtin provider")))
+        }
+    }
+}
+
 /// The locale that the options of CREATE DATABASE ask for.
 pub(in crate::binder) fn database_locale(options: &[(String, Option<String>)]) -> Result<Locale> {
     let given = |name: &str| options.iter().find(|(option, _)| option == name).and_then(|(_, value)| value.clone());
     let or_locale = |name: &str| given(name).or_else(|| given("locale")).unwrap_or_default();
-    let is_icu = given("locale_provider").is_some_and(|provider| provider.eq_ignore_ascii_case("icu"));
+    let is_provider = |name: &str| given("locale_provider").is_some_and(|provider| provider.eq_ignore_ascii_case(name));
+    let is_icu = is_provider("icu");
     let icu = if is_icu { or_locale("icu_locale") } else { String::new() };
     if is_icu && icu.is_empty() || !is_icu && given("icu_locale").is_some() {
         return Err(Error::new(
             SqlState::INVALID_PARAMETER_VALUE,
             "ICU_LOCALE goes together with LOCALE_PROVIDER = icu",
         ));
+    }
+    match (is_provider("builtin"), given("builtin_locale").or_else(|| given("locale"))) {
+        (true, Some(name)) => {
+            return builtin_locale(&name).map(|name| Locale {
+                collate: name.clone(),
+                ctype: name,
+                ..Locale::default()
+            });
+        }
+        (true, None) => {
+            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "LOCALE or BUILTIN_LOCALE must be specified"));
+        }
+        (false, _) if given("builtin_locale").is_some() => {
+            let message = "BUILTIN_LOCALE cannot be specified unless locale provider is builtin";
+            return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, message));
+        }
+        (false, _) => {}
     }
     let known = |name: &str, collation: Option<Collation>| {
         collation.ok_or_else(|| Error::new(SqlState::WRONG_OBJECT_TYPE, format!("invalid locale name: \"{name}\"")))
@@ -102,6 +137,7 @@ impl Binder<'_> {
             Some(schema) if catalog.schema_on(path, &schema).is_none() => {
                 Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"))
             }
+            _ if bare == "pg_unicode_fast" => no_full_case_mapping(),
             _ => {
                 let name = schema.map_or(bare.clone(), |schema| format!("{schema}.{bare}"));
                 Error::new(
@@ -110,6 +146,9 @@ impl Binder<'_> {
                 )
             }
         });
+        if matches!(found, Ok(Collation::C_UTF8)) {
+            self.note_newer();
+        }
         found.and_then(usable).map_err(|error| self.at(error, span))
     }
 

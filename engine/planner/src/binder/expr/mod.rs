@@ -7,6 +7,7 @@
 //!   calls       call.rs, arguments.rs, aggregate_level.rs, functions/ (overloads), special.rs (EXTRACT, SUBSTRING, ...)
 //!   windows     window.rs, window_frame.rs, within_group.rs
 //!   parts       subscript.rs, whole_row.rs, composite.rs
+//!   versions    newer.rs (the additions of PostgreSQL 16 to 18)
 //! ```
 
 mod aggregate_level;
@@ -20,6 +21,7 @@ mod conditional;
 pub(super) mod data_type;
 pub(super) mod functions;
 mod literal;
+pub(super) mod newer;
 pub(super) mod operator;
 pub(super) mod operator_schema;
 mod pattern;
@@ -82,6 +84,9 @@ impl Binder<'_> {
             E::IsNotFalse(input) => self.is_truth(input, Some(false), true, "IS NOT FALSE"),
             E::IsUnknown(input) => self.is_truth(input, None, false, "IS UNKNOWN"),
             E::IsNotUnknown(input) => self.is_truth(input, None, true, "IS NOT UNKNOWN"),
+            E::IsJson { expr: input, kind, unique_keys, negated } => {
+                self.is_json(input, newer::JsonTest::new(*kind, *unique_keys), *negated)
+            }
             E::IsDistinctFrom(left, right) => self.is_distinct(left, right, false),
             E::IsNotDistinctFrom(left, right) => self.is_distinct(left, right, true),
             E::Between { expr: input, negated, low, high } => self.between(input, *negated, low, high),
@@ -134,7 +139,12 @@ impl Binder<'_> {
                     None => self.call_without_parentheses(&ident(name))?,
                     Some(_) => None,
                 };
-                call.or_else(|| self.named_relation(name)).ok_or(error)
+                call.or_else(|| self.named_relation(name)).ok_or_else(|| match ident(name).as_str() {
+                    "system_user" if name.quote_style.is_none() && error.is(SqlState::UNDEFINED_COLUMN) => {
+                        self.at(Error::unsupported("SYSTEM_USER is not supported", "Use SESSION_USER."), name.span)
+                    }
+                    _ => error,
+                })
             }
             found => found,
         }

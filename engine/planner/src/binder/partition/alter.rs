@@ -5,6 +5,7 @@
 
 use super::super::Binder;
 use super::super::scope::ident;
+use crate::binder::ddl::not_null;
 use crate::binder::expr::data_type;
 use crate::catalog::{CatalogView, ColumnId, Table};
 use crate::parser::TableAction;
@@ -90,9 +91,7 @@ impl Binder<'_> {
             AlterAction::SetTypes { types, .. } => {
                 invalid(format!("cannot alter inherited column \"{}\"", types.first().map_or("", |(id, _)| name(id))))
             }
-            AlterAction::SetNullable { column, nullable: true }
-                if parent.column(parent.same_column(table, *column)).is_some_and(|above| !above.nullable) =>
-            {
+            AlterAction::SetNullable { column, nullable: true, name: _ } if parent.refuses_nulls_in(name(column)) => {
                 invalid(format!("column \"{}\" is marked NOT NULL in parent table", name(column)))
             }
             AlterAction::DropConstraint { name, .. } if is_inherited(name) || is_part(name) => {
@@ -150,6 +149,11 @@ fn for_partition(
     (table, below): (&Table, &Table),
     action: &TableAction,
 ) -> Result<Option<TableAction>> {
+    if let TableAction::Sql(operation) = action
+        && let Some(own) = for_not_null((table, below), operation)
+    {
+        return Ok(own.map(|operation| TableAction::Sql(Box::new(operation))));
+    }
     // The name that a check or foreign key has there.
     let own_name = |name: &ast::Ident| {
         let name = ident(name);
@@ -185,6 +189,31 @@ fn for_partition(
         _ => false,
     };
     Ok(recurses.then(|| action.clone()))
+}
+
+/// Like [`for_partition`]; `None` if the action is not about a NOT NULL constraint. A partition may have that under another name,
+/// or validated, so it is found by its column.
+#[expect(clippy::option_option, reason = "the inner one is that of `for_partition`")]
+fn for_not_null((table, below): (&Table, &Table), operation: &Op) -> Option<Option<Op>> {
+    let quoted = |name: &str| ast::Ident::with_quote('"', name);
+    let pending = |name: &ast::Ident| {
+        let column = table.not_null_named(&ident(name))?;
+        Some(below.pending_not_null(below.same_column(table, column.id)).map(|check| quoted(&check.name)))
+    };
+    match operation {
+        Op::AddConstraint { constraint, not_valid: false } => {
+            not_null::declared(constraint).map(|_| Some(operation.clone()))
+        }
+        Op::DropConstraint { if_exists, name, drop_behavior: _ } => {
+            let column_name = quoted(&not_null::dropped(table, name, *if_exists)?.name);
+            Some(Some(Op::AlterColumn { column_name, op: ast::AlterColumnOperation::DropNotNull }))
+        }
+        Op::ValidateConstraint { name } => Some(pending(name)?.map(|name| Op::ValidateConstraint { name })),
+        Op::RenameConstraint { old_name, new_name } => {
+            Some(pending(old_name)?.map(|old_name| Op::RenameConstraint { old_name, new_name: new_name.clone() }))
+        }
+        _ => None,
+    }
 }
 
 fn without_constraints(column: &ast::ColumnDef) -> Result<ast::ColumnDef> {

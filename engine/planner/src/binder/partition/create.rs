@@ -121,7 +121,10 @@ impl Binder<'_> {
         for ast::ColumnOptionDef { name: given, option } in options {
             match option {
                 ast::ColumnOption::Null => {}
-                ast::ColumnOption::NotNull => made.columns[place].nullable = false,
+                ast::ColumnOption::NotNull => {
+                    made.columns[place].nullable = false;
+                    given.iter().for_each(|name| made.columns[place].not_null_name = ident(name));
+                }
                 ast::ColumnOption::Default(value) if !table.columns[place].generated => {
                     made.columns[place].default = Some(self.default_text(&table.columns[place], value)?);
                 }

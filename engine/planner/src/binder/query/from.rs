@@ -357,6 +357,9 @@ impl Binder<'_> {
                 self.from_subqueries.extend(alias.as_ref().map(|alias| (alias.name.clone(), first..self.next_col)));
                 self.derived(query, names, alias.as_ref())
             }
+            TableFactor::JsonTable { json_expr, json_path: _, columns: _, alias: _ } => {
+                Err(self.at(crate::binder::expr::newer::sql_json("json_table"), json_expr.span()))
+            }
             other => {
                 let hint = "FROM takes tables, subqueries, functions and joins.";
                 Err(self.at(Error::unsupported("this item in FROM is not supported", hint), other.span()))

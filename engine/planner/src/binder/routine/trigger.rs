@@ -88,8 +88,11 @@ impl Binder<'_> {
         });
         let mut condition = None;
         if let Some(stored) = &trigger.condition {
-            condition =
-                Some(self.with_stored(Some(owner), stored, |binder, tree| binder.trigger_condition(table, tree))?);
+            let mut bound =
+                self.with_stored(Some(owner), stored, |binder, tree| binder.trigger_condition(table, tree))?;
+            self.inline_virtual(table, 0, &mut bound)?;
+            self.inline_virtual(table, table.visible_columns().count(), &mut bound)?;
+            condition = Some(bound);
         }
         Ok(BoundTrigger { trigger, call, condition })
     }

@@ -98,7 +98,8 @@ impl Binder<'_> {
             }
             let restrictive = conditions.restrictive.into_iter().map(|(name, condition)| (Some(name), condition));
             for (policy, condition) in [(None, conditions.permissive)].into_iter().chain(restrictive) {
-                let condition = self.over_written_row(condition, &columns)?;
+                let mut condition = self.over_written_row(condition, &columns)?;
+                self.inline_virtual_in(&table, &mut condition)?;
                 Arc::make_mut(rules).policies.push(PolicyCheck { event, policy, condition });
             }
         }

@@ -1,4 +1,4 @@
-//! The built-in types and functions that cluster version 4 lacks.
+//! The built-in types and functions that cluster version 4 or 5 lacks.
 //!
 //! A user's type may have the name of such a type, and keeps it. A text that uses one is marked, so that it is not stored
 //! beside nodes that could not bind it.
@@ -6,20 +6,44 @@
 use crate::binder::Binder;
 use crate::binder::expr::functions::Choice;
 use crate::catalog::codec::version4::knows_type;
-use crate::catalog::stored::Name;
+use crate::catalog::codec::version5;
+use crate::catalog::stored::{Addition, Name};
 use crate::parser::bytes_of;
-use quorate_types::Type;
+use quorate_types::{Type, Value, newer};
 use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
     /// Notes that nodes of cluster version 4 cannot bind the text.
     pub(in crate::binder) fn note_addition(&self) {
-        self.note(|notes| notes.has_addition = true);
+        self.note(|notes| notes.addition = notes.addition.max(Addition::OfVersion5));
+    }
+
+    /// Notes that nodes of cluster version 5 cannot bind the text.
+    pub(in crate::binder) fn note_newer(&self) {
+        self.note(|notes| notes.addition = Addition::OfVersion6);
+    }
+
+    /// Like [`Binder::note_addition`], if `is_addition` holds. It is asked only while notes are taken.
+    fn note_addition_if(&self, is_addition: impl FnOnce() -> bool) {
+        if self.notes.borrow().is_some() && is_addition() {
+            self.note_addition();
+        }
+    }
+
+    /// Notes a string of the text that is read as this type.
+    pub(super) fn note_constant(&self, text: &Value, ty: &Type) {
+        let parsed = text.as_str().filter(|_| newer::has_values(ty)).map(|text| Value::parse(text, ty, &self.types));
+        if matches!(parsed, Some(Ok(value)) if newer::is_value(&value, ty)) {
+            self.note_newer();
+        }
     }
 
     /// Notes the call of a built-in function.
     pub(in crate::binder) fn note_built_in(&self, choice: &Choice) {
-        self.note(|notes| notes.has_addition |= choice.is_addition());
+        self.note_addition_if(|| choice.is_addition());
+        if !version5::knows_function(choice.name) {
+            self.note_newer();
+        }
     }
 
     /// The type that the name of a built-in one means. In a stored text, a user's type has a reference instead.
@@ -29,7 +53,7 @@ impl Binder<'_> {
             self.note_type(&own.internal_name(), span, &own);
             return own;
         }
-        self.note(|notes| notes.has_addition |= !knows_type(&built_in));
+        self.note_addition_if(|| !knows_type(&built_in));
         built_in
     }
 
@@ -46,7 +70,7 @@ impl Binder<'_> {
             false => self.context.catalog.type_hiding(self.context.path, &built_in).filter(|_| !is_qualified),
         };
         let ty = meant.filter(|ty| !ty.is_composite()).unwrap_or(built_in);
-        self.note(|notes| notes.has_addition |= !knows_type(&ty));
+        self.note_addition_if(|| !knows_type(&ty));
         self.note_name(span, Name::Cast(ty.oid()));
         ty
     }

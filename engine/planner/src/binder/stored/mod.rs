@@ -207,7 +207,9 @@ impl<'a> Binder<'a> {
 
     /// Binds a catalog expression, with the positions of the columns of `table` as slots.
     pub(super) fn stored_expr(&mut self, table: Option<&Table>, stored: &Stored) -> Result<Expr> {
-        self.with_stored(table, stored, |binder, tree| binder.over(table, tree, "expressions of the catalog"))
+        let mut bound =
+            self.with_stored(table, stored, |binder, tree| binder.over(table, tree, "expressions of the catalog"))?;
+        table.map_or(Ok(()), |table| self.inline_virtual(table, 0, &mut bound)).map(|()| bound)
     }
 
     /// Like [`Binder::stored_expr`], for a condition.

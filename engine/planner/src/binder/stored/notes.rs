@@ -8,7 +8,7 @@ use super::Names;
 use crate::binder::Binder;
 use crate::catalog::definition::{depends_on_session, names_object};
 use crate::catalog::spelling::Edits;
-use crate::catalog::stored::{Name, NameRef, Source, quoted};
+use crate::catalog::stored::{Addition, Name, NameRef, Source, quoted};
 use crate::catalog::user_type::definer;
 use crate::catalog::{ColumnId, Stored, quote_ident};
 use crate::parser::{Outline, bytes_of};
@@ -59,8 +59,8 @@ pub(in crate::binder) struct Notes {
     pub(in crate::binder) casts: Casts,
     /// The columns of `old` and `new` in the condition of a trigger.
     pub(in crate::binder) trigger_rows: BTreeSet<ColId>,
-    /// The text uses a built-in type or function that cluster version 4 lacks.
-    pub(super) has_addition: bool,
+    /// The newest built-in type, function or syntax that the text uses.
+    pub(super) addition: Addition,
     /// Attributes that are meant by their positions.
     positional: BTreeSet<(u32, ColumnId)>,
     /// All other names.
@@ -279,6 +279,7 @@ impl Binder<'_> {
     }
 
     fn note_string_type(&self, number: usize, text: &Value, ty: &Type, is_written: bool) {
+        self.note_constant(text, ty);
         if can_change(ty, crate::binder::expr::coerce::is_foldable(text, &Type::Unknown, ty)) {
             self.note(|notes| {
                 notes.strings[number].read_as.get_or_insert((ty.clone(), is_written));
@@ -438,6 +439,6 @@ impl Notes {
         edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
         edits.dedup();
         let stored = Stored::new(outline.text.to_owned(), places).with_positional(positional.into_iter().collect());
-        stored.with_addition(self.has_addition).edited(edits)
+        stored.with_addition(self.addition).edited(edits)
     }
 }

@@ -6,9 +6,9 @@ use super::with_query;
 use crate::catalog::view_definition::truth;
 use crate::catalog::{Column, Relation, Table, View};
 use crate::parser::{CreateView, Options, Refresh, TableAction};
-use crate::plan::Ddl;
 use crate::plan::ddl::{AlterAction, CreateTable};
 use crate::plan::logical::Query;
+use crate::plan::{Ddl, Need};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, AlterColumnOperation as A, AlterTableOperation as Op};
@@ -225,7 +225,7 @@ impl Binder<'_> {
         self.tag = "REFRESH MATERIALIZED VIEW";
         let Refresh { name, concurrently, with_data } = refresh;
         let table = self.table_or_view(name)?;
-        self.need_relation(&Relation::Table(table.clone()), false);
+        self.need(Need::Maintain(table.id.0));
         let Some(view) = table.view.as_deref().filter(|view| view.materialized) else {
             let message = format!("\"{}\" is not a materialized view", table.name);
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, name_span(name));

@@ -9,6 +9,7 @@
 pub mod fields;
 mod format1;
 pub(crate) mod version4;
+pub(crate) mod version5;
 
 use super::Descriptor;
 use super::role::{Ownership, RoleRecord};

@@ -3,6 +3,7 @@
 
 use super::parts_of;
 use crate::catalog::routine::polymorphic;
+use crate::catalog::stored::Addition;
 use crate::catalog::{Descriptor, Index, Stored};
 use quorate_types::Type;
 
@@ -24,13 +25,13 @@ pub(super) fn knows_all_of(descriptor: &Descriptor) -> bool {
         Descriptor::Routine(routine) => routine.aggregate.is_none() && routine.types().all(knows_oid),
         _ => true,
     };
-    let knows_texts = !parts_of::<Stored>(descriptor).into_iter().any(Stored::has_addition);
+    let knows_texts = parts_of::<Stored>(descriptor).into_iter().all(|text| text.addition() == Addition::None);
     knows_own && knows_texts && parts_of::<Type>(descriptor).into_iter().all(knows_type)
 }
 
 /// Whether these nodes have the function that is declared under this name, provided that they have its types.
 pub(crate) fn knows_function(name: &str) -> bool {
-    !is_listed(LATER_FUNCTIONS, name)
+    !is_listed(LATER_FUNCTIONS, name) && super::version5::knows_function(name)
 }
 
 /// Whether these nodes have a type, and all that it is made of.

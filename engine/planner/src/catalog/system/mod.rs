@@ -41,7 +41,7 @@ pub const EXTENSION: u32 = 12_798;
 pub const DATABASE_OWNER: u32 = 6_171;
 
 /// PostgreSQL's predefined roles, by id. `pg_monitor` is a member of those whose names say what it may read.
-const ROLES: [(u32, &str); 12] = [
+const ROLES: [(u32, &str); 13] = [
     (3_373, "pg_monitor"),
     (3_374, "pg_read_all_settings"),
     (3_375, "pg_read_all_stats"),
@@ -54,6 +54,7 @@ const ROLES: [(u32, &str); 12] = [
     (DATABASE_OWNER, "pg_database_owner"),
     (6_181, "pg_read_all_data"),
     (6_182, "pg_write_all_data"),
+    (super::rights::MAINTAINER.0, "pg_maintain"),
 ];
 
 /// The roles that every cluster has.

@@ -112,7 +112,13 @@ impl World {
         let checks = create
             .checks
             .into_iter()
-            .map(|check| Check { id: 0, name: check.name, expression: check.expression, validated: true })
+            .map(|check| Check {
+                id: 0,
+                name: check.name,
+                expression: check.expression,
+                validated: true,
+                is_not_null: false,
+            })
             .collect();
         let table = Table {
             id,

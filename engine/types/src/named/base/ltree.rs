@@ -13,7 +13,9 @@ use std::borrow::Cow;
 /// The most labels of a path, and the most items of a query.
 pub const MAX_LEVELS: usize = 65_535;
 /// The most characters of a label.
-const MAX_LABEL: usize = 255;
+const MAX_LABEL: usize = 1_000;
+/// The most characters of a label before cluster version 6.
+const MAX_EARLIER_LABEL: usize = 255;
 /// The first byte of the binary forms, which the text form follows.
 const BINARY_VERSION: u8 = 1;
 
@@ -76,6 +78,16 @@ pub fn parse(text: &str) -> Result<Value> {
     reader.end().and_then(|()| from_labels(labels))
 }
 
+fn is_of_label(character: char) -> bool {
+    character.is_alphanumeric() || matches!(character, '_' | '-')
+}
+
+/// Whether a path or query has a label that nodes of cluster version 5 cannot parse.
+pub(crate) fn has_newer_label(value: &Value) -> bool {
+    let mut labels = stored_text(value).split(|character| !is_of_label(character));
+    labels.any(|label| label.contains('-') || label.chars().count() > MAX_EARLIER_LABEL)
+}
+
 pub(super) fn check_levels(ty: &str, count: usize) -> Result<()> {
     if count <= MAX_LEVELS {
         return interrupt::spend(1);
@@ -115,7 +127,7 @@ impl<'a> Reader<'a> {
 
     fn label(&mut self) -> Result<&'a str> {
         let mut length = 0;
-        for (count, next) in self.rest.chars().take_while(|next| next.is_alphanumeric() || *next == '_').enumerate() {
+        for (count, next) in self.rest.chars().take_while(|next| is_of_label(*next)).enumerate() {
             if count == MAX_LABEL {
                 let error = Error::new(SqlState::NAME_TOO_LONG, "label string is too long");
                 return Err(error.with_detail(format!("A label has at most {MAX_LABEL} characters.")));

@@ -1,0 +1,48 @@
+//! The parts of PostgreSQL 16 to 18 that descriptors can hold, and that nodes of cluster version 5 lack.
+
+use super::parts_of;
+use crate::catalog::acl::Rights;
+use crate::catalog::rights::MAINTAINER;
+use crate::catalog::stored::Addition;
+use crate::catalog::{Column, Descriptor, RoleRecord, Stored, Table};
+use quorate_types::{Collation, Type, newer};
+
+impl Descriptor {
+    /// Removes the names of NOT NULL constraints, which version 5 accepts without keeping them. Returns false if it has anything
+    /// else that these nodes lack.
+    #[must_use]
+    pub fn limit_to_version_5(&mut self) -> bool {
+        let knows_own = match self {
+            Descriptor::Table(table) => {
+                table.columns.iter_mut().for_each(|column| column.not_null_name.clear());
+                knows_table(table)
+            }
+            Descriptor::Role(role) => knows_role(&role.record),
+            _ => true,
+        };
+        let is_newer = |ty: &Type| ty.any_part(&|part| part.collation() == Some(Collation::C_UTF8));
+        knows_own
+            && parts_of::<Stored>(self).into_iter().all(|text| text.addition() < Addition::OfVersion6)
+            && !parts_of::<Type>(self).into_iter().any(is_newer)
+    }
+}
+
+/// Whether these nodes have the function that is declared under this name, provided that they have its types.
+pub(crate) fn knows_function(name: &str) -> bool {
+    !matches!(name, "uuidv4" | "uuidv7")
+}
+
+fn knows_table(table: &Table) -> bool {
+    let is_newer = |column: &Column| {
+        column.is_virtual || column.missing_value().is_ok_and(|value| newer::is_value(&value, &column.ty))
+    };
+    let mut keys = table.all_indexes().flat_map(|index| &index.columns);
+    !table.columns.iter().any(is_newer)
+        && !table.checks.iter().any(|check| check.is_not_null)
+        && !keys.any(|key| key.collation == Collation::C_UTF8.oid())
+}
+
+fn knows_role(role: &RoleRecord) -> bool {
+    let mut granted = role.defaults.iter().flat_map(|default| &default.acl.0);
+    !granted.any(|item| item.rights.has(Rights::MAINTAIN)) && role.member_of.iter().all(|it| it.role != MAINTAINER)
+}
