@@ -3,7 +3,7 @@
 //! Each table is one transaction, which spills to disk like any large one. It becomes visible whole, together with the position
 //! of its snapshot. A snapshot ends with its connection, so the next attempt copies the remaining tables at a new one.
 
-use super::source::{Published, Source, name};
+use super::source::{Published, Source};
 use super::worker::{Worker, outdated};
 use crate::error::{Error, Result, SqlState};
 use quorate_exec::records;
@@ -47,13 +47,11 @@ impl Worker<'_> {
     ) -> Result<Member> {
         let view = self.begin().await?;
         let stored: Option<Member> = records::get(self.txn()?, &member.suffix()).await?;
-        let table = view.table(member.table).filter(|_| stored.as_ref() == Some(&member)).ok_or_else(outdated)?;
-        let (schema, columns) = (view.schema_name(table.schema).unwrap_or_default(), from.columns()?);
-        let list = if columns.is_empty() { String::new() } else { format!("({columns})") };
-        let sql = format!("COPY {}.{} {list} FROM STDIN", name(schema), name(&table.name));
-        let prepared = self.session.prepare(&sql, &[]).await?;
-        let begun = self.session.execute_as_owner(&prepared, member.table).await?.take_copy_in();
-        let mut copy = begun.ok_or_else(|| Error::internal("COPY FROM STDIN asks for no data"))?;
+        if view.table(member.table).is_none() || stored.as_ref() != Some(&member) {
+            return Err(outdated());
+        }
+        let columns = from.columns()?;
+        let mut copy = self.session.begin_first_copy(member.table, &columns).await?;
         // No lock has kept a schema from being renamed, or a partition from being attached, since the first check.
         source.pin(&[from]).await?;
         source

@@ -17,6 +17,7 @@
 //! | `inbox.rs` | receives the stream into a bounded queue, and keeps the connection alive |
 //! | `replay.rs` | recognizes a source that has gone back to an older copy |
 //! | `stream.rs` | applies the queue |
+//! | `rehearsal.rs` | a first copy that is rolled back, for `quorate migrate` |
 //!
 //! `quorate_exec::subscription` has the stored rows.
 //!
@@ -29,6 +30,7 @@
 mod copy;
 mod edit;
 mod inbox;
+mod rehearsal;
 mod replay;
 mod source;
 mod statement;
@@ -36,4 +38,5 @@ mod stream;
 mod worker;
 
 pub(crate) use edit::{forget_job, stop_after_loss};
+pub use rehearsal::Rehearsal;
 pub(crate) use worker::run;

@@ -7,7 +7,7 @@ use crate::session::Gateway;
 use bytes::Bytes;
 use quorate_exec::subscription::{Position, Subscription};
 use quorate_net::Runtime;
-use quorate_pgclient::replication::Lsn;
+use quorate_pgclient::replication::{Lsn, Relation};
 use quorate_pgclient::{Client, Config, Defaults, Row, without_password};
 use quorate_planner::catalog::stored::quoted;
 use quorate_planner::parser::maintenance::Secret;
@@ -94,6 +94,21 @@ impl Published {
     pub(super) fn filter(&self) -> String {
         let filters = self.parts.values().map(|(_, filter)| filter.as_ref().map(|filter| format!("({filter})")));
         filters.collect::<Option<Vec<_>>>().map_or(String::new(), |filters| format!(" WHERE {}", filters.join(" OR ")))
+    }
+}
+
+/// A replica identity of which the stream has only a part. Its messages do not show that.
+#[derive(Debug, Default)]
+pub(super) struct PartialKey {
+    sent: BTreeSet<String>,
+    unsent: Vec<String>,
+}
+
+impl PartialKey {
+    /// The columns that the changes of a table lack; none if they are from a time with another identity.
+    pub(super) fn lacking_in(&self, relation: &Relation) -> Vec<String> {
+        let key = relation.columns.iter().filter(|column| column.is_key).map(|column| &column.name);
+        if key.collect::<BTreeSet<_>>().into_iter().eq(&self.sent) { self.unsent.clone() } else { Vec::new() }
     }
 }
 
@@ -277,6 +292,36 @@ impl Source {
             }
         }
         Ok(partitions)
+    }
+
+    /// The identities of these tables that may be sent in part: those with generated columns, and those that only the
+    /// partitions of a table have.
+    pub(super) async fn partial_keys(
+        &mut self,
+        tables: impl Iterator<Item = u32>,
+    ) -> Result<BTreeMap<u32, PartialKey>> {
+        let list = tables.map(|id| id.to_string()).collect::<Vec<_>>().join(",");
+        let sql = format!(
+            "WITH t AS (SELECT oid AS id, relkind FROM pg_catalog.pg_class WHERE oid = ANY ('{{{list}}}'::oid[])), \
+             tree AS (SELECT id, id AS part FROM t UNION \
+               SELECT id, relid::oid FROM (SELECT id FROM t WHERE relkind = 'p') p, pg_catalog.pg_partition_tree(p.id)), \
+             keys AS (SELECT id, part, a.attname, a.attgenerated FROM tree JOIN pg_catalog.pg_class c ON c.oid = part \
+               JOIN pg_catalog.pg_index i ON i.indrelid = part JOIN pg_catalog.pg_attribute a ON a.attrelid = part \
+               WHERE CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END \
+               AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1])) \
+             SELECT DISTINCT id, attname, part = id AND attgenerated = '' FROM keys \
+             WHERE part = id OR id NOT IN (SELECT id FROM keys WHERE part = id) ORDER BY 1, 2"
+        );
+        let mut keys = BTreeMap::<u32, PartialKey>::new();
+        for row in &self.query(&sql).await? {
+            let (key, column) = (keys.entry(parsed(row, 0)?).or_default(), field(row, 1)?.to_owned());
+            match field(row, 2)? {
+                "t" => key.sent.extend([column]),
+                _ => key.unsent.push(column),
+            }
+        }
+        keys.retain(|_, key| !key.unsent.is_empty());
+        Ok(keys)
     }
 
     /// Begins a COPY TO STDOUT.

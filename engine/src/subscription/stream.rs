@@ -5,6 +5,7 @@
 
 use super::inbox::{Event, Inbox};
 use super::replay::{Replay, trail_of};
+use super::source::PartialKey;
 use super::worker::{Worker, may_pass};
 use crate::error::{Error, Result, SqlState};
 use crate::session::{Applier, Streamed};
@@ -28,10 +29,15 @@ const PAUSES: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_se
 
 impl Worker<'_> {
     /// Follows the stream until something fails.
-    pub(super) async fn follow(&mut self, client: Client, replay: Option<Replay>) -> Result<Infallible> {
+    pub(super) async fn follow(
+        &mut self,
+        client: Client,
+        replay: Option<Replay>,
+        keys: BTreeMap<u32, PartialKey>,
+    ) -> Result<Infallible> {
         let (inbox, job) = (Inbox::new(Lsn(self.position.applied)), self.job);
         let mut stream =
-            Stream { worker: self, inbox: &inbox, applier: Applier::default(), described: BTreeMap::new() };
+            Stream { worker: self, inbox: &inbox, applier: Applier::default(), described: BTreeMap::new(), keys };
         tokio::select! {
             biased;
             failed = inbox.receive(client, replay, job) => failed,
@@ -46,6 +52,8 @@ struct Stream<'s, 'j> {
     applier: Applier,
     /// The description of each table that the applier has.
     described: BTreeMap<u32, Arc<Relation>>,
+    /// The keys that the source did not send whole when the stream began, by the OIDs of their tables.
+    keys: BTreeMap<u32, PartialKey>,
 }
 
 impl Stream<'_, '_> {
@@ -143,7 +151,8 @@ impl Stream<'_, '_> {
                 is_wanted = true;
                 if !self.described.get(&relation.id).is_some_and(|known| Arc::ptr_eq(known, relation)) {
                     self.flush(&mut pending).await?;
-                    self.applier.describe(Relation::clone(relation), table);
+                    let unsent = self.keys.get(&relation.id).map(|key| key.lacking_in(relation)).unwrap_or_default();
+                    self.applier.describe(Relation::clone(relation), unsent, table);
                     self.described.insert(relation.id, relation.clone());
                 }
             }

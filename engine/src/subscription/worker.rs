@@ -193,12 +193,13 @@ async fn attempt(
         let (source, _) = worker.connect(patience).await?;
         worker.copy_tables(source).await?;
     }
-    let (source, slot) = worker.connect(SILENCE).await?;
+    let (mut source, slot) = worker.connect(SILENCE).await?;
+    let keys = source.partial_keys(worker.members.keys().copied()).await?;
     let confirmed = worker.confirmed;
     let replay = Replay::of(&worker.position, &worker.subscription, confirmed);
     let from = replay.as_ref().map_or(Lsn(worker.position.applied), |replay| replay.from);
     let client = source.start(&worker.subscription, &slot, from).await?;
-    let Err(error) = worker.follow(client, replay).await;
+    let Err(error) = worker.follow(client, replay, keys).await;
     // A commit is also left out if the last report of an earlier connection has moved the slot since it was read.
     if is_divergence(&error) {
         worker.connect(SILENCE).await?;
@@ -245,23 +246,8 @@ impl<'j> Worker<'j> {
         txn.rollback().await;
         // A table that was dropped before its copy needs none. Its next change stops the subscription.
         members.retain(|member| member.copied_at.is_some() || view.table(member.table).is_some());
-        let own = [
-            ("session_replication_role", "replica"),
-            ("transaction_timeout", "0"),
-            ("application_name", subscription.name.as_str()),
-        ];
-        let params = StartupParams {
-            user: owner_of(&subscription, &view)?.name.clone(),
-            database: view.database(subscription.database).map(|it| it.name.clone()).unwrap_or_default(),
-            settings: SETTINGS
-                .into_iter()
-                .chain(own)
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .collect(),
-            process_id: 0,
-        };
-        let mut session = Session::new(gateway, params);
-        session.start().await?;
+        let (user, database) = (&owner_of(&subscription, &view)?.name, view.database(subscription.database));
+        let session = session_for(gateway, user, database.map_or("", |it| &it.name), &subscription.name).await?;
         job.show(|activity| activity.session = Some(session.process_id()));
         let members = members.into_iter().map(|member| (member.remote, member)).collect();
         Ok(Worker { job, session, subscription, position, newest: Lsn(0), confirmed: Lsn(0), members, progressed })
@@ -333,6 +319,16 @@ impl<'j> Worker<'j> {
         self.job.show(|activity| activity.trouble = None);
         self.job.attempted(None);
     }
+}
+
+/// A session in the replica role, which reads values as the source writes them.
+pub(super) async fn session_for(gateway: Arc<Gateway>, user: &str, database: &str, name: &str) -> Result<Session> {
+    let own = [("session_replication_role", "replica"), ("transaction_timeout", "0"), ("application_name", name)];
+    let settings = SETTINGS.into_iter().chain(own).map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let params = StartupParams { user: user.to_owned(), database: database.to_owned(), settings, process_id: 0 };
+    let mut session = Session::new(gateway, params);
+    session.start().await?;
+    Ok(session)
 }
 
 /// The error that makes the job read its stored state again.

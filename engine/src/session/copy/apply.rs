@@ -4,11 +4,13 @@
 //! updates and deletes. If a trigger fires for replicas, it must see the rows in their order, so each change is a statement.
 //!
 //! Invariant: the triggers, checks, defaults and index expressions of a table never run with more rights than its owner has.
+//! Invariant: that code finds names only in schemas that its role trusts, and no other code runs with its search path.
 
 use super::CopyIn;
 use crate::error::{Error, Result, SqlState};
 use crate::session::cancel::unless_stopped;
 use crate::session::{ExecuteMode, Execution, Prepared, Session};
+use quorate_exec::settings::split_names;
 use quorate_exec::{Replica, Streamed};
 use quorate_pgclient::replication::{Change, Relation};
 use quorate_planner::catalog::acl::ObjectClass;
@@ -20,6 +22,17 @@ use quorate_sort::IndirectSort;
 use quorate_types::identifier::quote_ident;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+const PATH: &str = "search_path";
+
+/// The role and the search path for the code of a table.
+#[derive(Default)]
+struct Code {
+    /// `None` for the subscription's owner.
+    role: Option<RoleId>,
+    /// The schemas behind `pg_catalog`.
+    path: Vec<String>,
+}
 
 /// The tables of a stream, by their OIDs at the source. It outlasts transactions, also those that fail.
 #[derive(Default)]
@@ -36,8 +49,8 @@ struct Target {
 
 impl Applier {
     /// Takes the description of a table of the source, whose later changes go to `table`.
-    pub(crate) fn describe(&mut self, relation: Relation, table: TableId) {
-        self.targets.insert(relation.id, Target { table, replica: Replica::new(relation), prepared: None });
+    pub(crate) fn describe(&mut self, relation: Relation, unsent_key: Vec<String>, table: TableId) {
+        self.targets.insert(relation.id, Target { table, replica: Replica::new(relation, unsent_key), prepared: None });
     }
 
     fn target(&mut self, relation: u32) -> Result<&mut Target> {
@@ -93,7 +106,7 @@ impl Session {
 
     async fn change_table(&mut self, target: &mut Target, changes: &[&Streamed]) -> Result<()> {
         let prepared = self.statement_for(target).await?;
-        let copy = self.execute_as_owner(&prepared, target.table).await?.take_copy_in();
+        let copy = self.execute_as(&prepared, &self.code_of(&[target.table])?).await?.take_copy_in();
         let CopyIn { mut run, .. } = copy.ok_or_else(|| Error::internal("a COPY takes no rows"))?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let txn = txn.ok_or_else(|| Error::internal("changes are applied outside of a transaction"))?;
@@ -158,14 +171,13 @@ impl Session {
             return Ok(());
         }
         let restart = if restarts_identity { " RESTART IDENTITY" } else { "" };
-        let owner = self.restricted_owner(&self.with_truncate_triggers(&tables)?)?;
+        let code = self.code_of(&self.with_truncate_triggers(&tables)?)?;
         self.run_plain("SAVEPOINT truncation").await?;
-        match self.run_restricted(&format!("TRUNCATE {}{restart}", names.join(", ")), owner).await {
+        match self.run_as(&format!("TRUNCATE {}{restart}", names.join(", ")), &code).await {
             Err(error) if error.is(SqlState::FEATURE_NOT_SUPPORTED) => {
                 self.run_plain("ROLLBACK TO truncation").await?;
                 for (table, name) in tables.into_iter().zip(names) {
-                    let owner = self.restricted_owner(&[table])?;
-                    self.run_restricted(&format!("DELETE FROM {name}"), owner).await?;
+                    self.run_as(&format!("DELETE FROM {name}"), &self.code_of(&[table])?).await?;
                 }
             }
             truncated => truncated?,
@@ -204,28 +216,68 @@ impl Session {
         Ok(least)
     }
 
-    /// Starts a statement of a subscription that writes to a table.
-    pub(crate) async fn execute_as_owner(&mut self, prepared: &Arc<Prepared>, table: TableId) -> Result<Execution> {
-        let owner = self.restricted_owner(&[table])?;
-        self.execute_restricted(prepared, owner).await
+    /// The bodies of routines were written for the path of their application. So it has the schemas of the owner's
+    /// sessions, if those are set, then the table's own and the default ones.
+    fn code_of(&self, tables: &[TableId]) -> Result<Code> {
+        let (view, role, database) = (self.view()?, self.restricted_owner(tables)?, self.database_id);
+        let Some(table) = tables.first().and_then(|table| view.table(*table)) else { return Ok(Code::default()) };
+        let owner = role.or_else(|| view.owner(ObjectClass::Table, table.id.0)).and_then(|id| view.role(id));
+        let owner = owner.ok_or_else(dropped)?;
+        let kept = |class, id| {
+            let (_, value) = view.ownership(class, id)?.settings.iter().find(|(name, _)| name == PATH)?;
+            Some(value.as_str())
+        };
+        let set = owner.record.setting(Some(database), PATH).or_else(|| owner.record.setting(None, PATH));
+        let set = set.or_else(|| kept(ObjectClass::Database, database.0)).or_else(|| kept(ObjectClass::Parameter, 0));
+        let usual = view.schema_name(table.schema).into_iter().chain(["$user", "public"]).map(str::to_owned);
+        let mut path = Vec::new();
+        for name in set.map(split_names).unwrap_or_default().into_iter().chain(usual) {
+            let name = if name == "$user" { owner.name.clone() } else { name };
+            if name != "pg_catalog" && !path.contains(&name) && view.trusts_schema(owner.id, database, &name) {
+                path.push(name);
+            }
+        }
+        Ok(Code { role, path })
     }
 
-    /// The session's rights count for the statement itself, and those of `owner` for the code that it runs.
-    async fn execute_restricted(&mut self, prepared: &Arc<Prepared>, owner: Option<RoleId>) -> Result<Execution> {
-        self.environment.restricted_to = owner;
+    /// Begins the first copy of a table. `columns` is a list in SQL.
+    pub(crate) async fn begin_first_copy(&mut self, table: TableId, columns: &str) -> Result<CopyIn> {
+        let list = if columns.is_empty() { String::new() } else { format!("({columns})") };
+        let sql = format!("COPY {} {list} FROM STDIN", self.name_of(table).await?);
+        let prepared = self.prepare(&sql, &[]).await?;
+        let begun = self.execute_as(&prepared, &self.code_of(&[table])?).await?.take_copy_in();
+        begun.ok_or_else(|| Error::internal("COPY FROM STDIN asks for no data"))
+    }
+
+    /// The session's rights count for the statement itself, and those of the code's role for the code that it runs.
+    async fn execute_as(&mut self, prepared: &Arc<Prepared>, code: &Code) -> Result<Execution> {
+        let own = self.settings.get(PATH).unwrap_or_default().to_owned();
+        if !code.path.is_empty() {
+            self.set_path(&Vec::from_iter(code.path.iter().map(|name| quote_ident(name))).join(", "))?;
+        }
+        self.environment.restricted_to = code.role;
         let execution = self.execute(prepared, Vec::new(), ExecuteMode::Pipelined).await;
         self.environment.restricted_to = None;
+        self.set_path(&own)?;
         execution
     }
 
-    async fn run_restricted(&mut self, sql: &str, owner: Option<RoleId>) -> Result<()> {
+    fn set_path(&mut self, path: &str) -> Result<()> {
+        if self.settings.get(PATH) != Some(path) {
+            Arc::make_mut(&mut self.settings).set(PATH, path, false, false)?;
+            self.settings_changed();
+        }
+        Ok(())
+    }
+
+    async fn run_as(&mut self, sql: &str, code: &Code) -> Result<()> {
         let prepared = self.prepare(sql, &[]).await?;
-        self.execute_restricted(&prepared, owner).await.map(drop)
+        self.execute_as(&prepared, code).await.map(drop)
     }
 
     /// Runs a statement that evaluates nothing.
     async fn run_plain(&mut self, sql: &str) -> Result<()> {
-        self.run_restricted(sql, None).await
+        self.run_as(sql, &Code::default()).await
     }
 }
 

@@ -13,9 +13,10 @@ async fn applier(session: &mut Session, key: usize) -> Applier {
     let id = answer(session, "SELECT 't'::regclass::oid").await.lines().nth(1).unwrap().parse().unwrap();
     let column = |(at, name): (usize, &str)| Column { is_key: at < key, name: name.into(), type_id: 25, modifier: -1 };
     let columns = ["a", "b", "c"].into_iter().enumerate().map(column).collect();
-    let relation = Relation { id: 1, schema: "s".into(), name: "t".into(), identity: Identity::Default, columns };
+    let identity = if key == 3 { Identity::Full } else { Identity::Default };
+    let relation = Relation { id: 1, schema: "s".into(), name: "t".into(), identity, columns };
     let mut applier = Applier::default();
-    applier.describe(relation, TableId(id));
+    applier.describe(relation, Vec::new(), TableId(id));
     applier
 }
 

@@ -7,6 +7,7 @@
 //! The plan is that of a COPY with the rules of all three kinds of writes: its fields are the columns that are sent.
 //!
 //! Invariant: the result is that of applying the changes one by one. A change whose row is missing is an error.
+//! Invariant: unless the source's identity is the whole row, a change is applied only if its key tells its row from all others.
 
 mod find;
 mod rows;
@@ -15,7 +16,7 @@ use super::{Row, TableLayout, TableWriter, finish_statement, layout};
 use crate::change::Change;
 use crate::eval::{Context, Env};
 use crate::program::Step;
-use quorate_pgclient::replication::{self as stream, Datum, Lsn, Relation, Tuple};
+use quorate_pgclient::replication::{self as stream, Datum, Identity, Lsn, Relation, Tuple};
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::{CopyFrom, Expr, PlanBody};
 use quorate_txn::transaction::MOST_WRITE_BYTES;
@@ -46,12 +47,15 @@ pub struct Streamed {
 pub struct Replica {
     /// The source's description.
     pub relation: Relation,
+    /// The columns of the source's key that its changes lack.
+    unsent_key: Vec<String>,
     slice: usize,
 }
 
 /// The local table, and how the columns that are sent relate to it.
 struct Target<'t> {
     relation: &'t Relation,
+    unsent_key: &'t [String],
     plan: &'t CopyFrom,
     layout: &'t TableLayout,
     /// The value of each column of a new row, over the fields as parameters.
@@ -67,8 +71,8 @@ struct Target<'t> {
 
 impl Replica {
     /// A table of which nothing has been applied yet.
-    pub fn new(relation: Relation) -> Replica {
-        Replica { relation, slice: SLICE.0 }
+    pub fn new(relation: Relation, unsent_key: Vec<String>) -> Replica {
+        Replica { relation, unsent_key, slice: SLICE.0 }
     }
 
     /// Applies inserts, updates and deletes as one statement, whose plan is the context's.
@@ -80,7 +84,7 @@ impl Replica {
         else {
             return Err(Error::internal("changes are applied without their plan"));
         };
-        let target = Target::new(&self.relation, plan, &layout, &values[0]);
+        let target = Target::new(&self.relation, &self.unsent_key, plan, &layout, &values[0]);
         while let Some(slice) = changes.split_off(..self.slice.min(changes.len())).filter(|slice| !slice.is_empty()) {
             let mut blamed = None;
             let written = async {
@@ -100,7 +104,13 @@ impl Replica {
 
 impl<'t> Target<'t> {
     /// A row is found by a unique key among the columns of the source's identity, or else by all of these.
-    fn new(relation: &'t Relation, plan: &'t CopyFrom, layout: &'t TableLayout, values: &'t [Expr]) -> Target<'t> {
+    fn new(
+        relation: &'t Relation,
+        unsent_key: &'t [String],
+        plan: &'t CopyFrom,
+        layout: &'t TableLayout,
+        values: &'t [Expr],
+    ) -> Target<'t> {
         let table = &layout.table;
         let place = |name: &String| table.visible_columns().find(|(_, column)| column.name == *name);
         let places: Vec<usize> = plan.names.iter().filter_map(place).map(|(place, _)| place).collect();
@@ -109,7 +119,36 @@ impl<'t> Target<'t> {
         let unique = unique_within(table, &identity);
         let (has_twins, key_places) = (unique.is_none(), unique.unwrap_or(identity));
         let key_fields = key_places.iter().filter_map(|key| places.iter().position(|place| place == key)).collect();
-        Target { relation, plan, layout, values, places, key_fields, key_places, has_twins }
+        Target { relation, unsent_key, plan, layout, values, places, key_fields, key_places, has_twins }
+    }
+
+    /// Whether several rows may have a key that names one row at the source.
+    fn may_confuse(&self) -> bool {
+        self.has_twins && self.relation.identity != Identity::Full
+    }
+
+    /// The error for a key that does not name one row.
+    fn partial_key(&self) -> Error {
+        let table = &self.layout.table;
+        let keys = table.all_indexes().filter(|index| index.identifies_rows()).map(|index| table.key_places(index));
+        let lacking =
+            keys.min_by_key(|key| !self.key_places.iter().all(|place| key.contains(place))).unwrap_or_default();
+        let lacking = lacking.into_iter().filter(|place| !self.key_places.contains(place)).map(|at| &table.columns[at]);
+        let mut names = Vec::from_iter(self.unsent_key.iter().map(|name| format!("\"{name}\"")));
+        if names.is_empty() {
+            names.extend(lacking.filter(|column| !column.hidden).map(|column| format!("\"{}\"", column.name)));
+        }
+        let name = &self.relation.name;
+        let message = match names.as_slice() {
+            [] if self.key_fields.is_empty() => format!("the source sends no key of table \"{name}\""),
+            [] => format!("several rows of table \"{name}\" have the key that the source has sent"),
+            [one] => format!("the source does not send column {one} of the key of table \"{name}\""),
+            all => format!("the source does not send the columns {} of the key of table \"{name}\"", all.join(", ")),
+        };
+        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint(
+            "Give the source's table a replica identity that is sent whole and is unique here, or REPLICA IDENTITY FULL. \
+             Then make this transaction's changes here yourself, and SKIP it.",
+        )
     }
 
     /// The writes of a slice, for each the position of its last change, and the bytes of the stored rows. On an error,
@@ -134,7 +173,7 @@ impl<'t> Target<'t> {
         for (at, (streamed, key)) in slice.iter().zip(keys).enumerate() {
             *blamed = Some(at);
             interrupt::turn(16).await?;
-            let (origin, old) = key.map(|key| rows.take(&key).ok_or_else(missing_row)).transpose()?.unzip();
+            let (origin, old) = key.map(|key| self.take(&mut rows, &key)).transpose()?.unzip();
             let new = match &streamed.change {
                 stream::Change::Insert { new, .. } | stream::Change::Update { new, .. } => {
                     Some(self.new_row(context, old, new).await?)
@@ -148,9 +187,17 @@ impl<'t> Target<'t> {
         Ok((changes, origins, bytes))
     }
 
+    fn take(&self, rows: &mut Rows<'_>, key: &Row) -> Result<(usize, Row)> {
+        let taken = rows.take(key).ok_or_else(missing_row)?;
+        if self.may_confuse() && rows.has(key) { Err(self.partial_key()) } else { Ok(taken) }
+    }
+
     /// The values by which the row of an update or delete is found.
     fn key(&self, env: &Env, old: &Tuple) -> Result<Row> {
         self.check_width(old)?;
+        if self.may_confuse() && (self.key_fields.is_empty() || !self.unsent_key.is_empty()) {
+            return Err(self.partial_key());
+        }
         self.key_fields.iter().map(|field| self.value(env, *field, &old[*field])?.ok_or_else(unsent)).collect()
     }
 

@@ -57,9 +57,9 @@ impl<'t> Rows<'t> {
         self.present.keys()
     }
 
-    /// Whether further stored rows are of no use.
+    /// Whether further stored rows are of no use, not even to show that a key has several.
     pub(super) fn is_complete(&self) -> bool {
-        self.lacking == 0
+        self.lacking == 0 && !self.target.may_confuse()
     }
 
     /// Keeps a stored row if a change may need it.
@@ -71,7 +71,7 @@ impl<'t> Rows<'t> {
         let spelling = self.spelling(&key);
         let group = self.present.entry(key).or_default();
         let spelled = group.spellings.entry(spelling).or_default();
-        if spelled.slots.len() < group.wanted {
+        if spelled.slots.len() < group.wanted + usize::from(self.target.may_confuse()) {
             self.memory.charge(&row, LISTED)?;
             self.lacking -= usize::from(spelled.slots.len() < spelled.wanted);
             spelled.slots.push(self.slots.len());
@@ -83,6 +83,11 @@ impl<'t> Rows<'t> {
     /// The memory of the stored rows.
     pub(super) fn bytes(&self) -> usize {
         self.memory.bytes()
+    }
+
+    /// Whether a row has this key, which a change names.
+    pub(super) fn has(&self, key: &Row) -> bool {
+        self.present.get(key).is_some_and(|group| group.spellings.values().any(|spelled| !spelled.slots.is_empty()))
     }
 
     /// Takes a row with this key out of its slot, the one that was written last first.
