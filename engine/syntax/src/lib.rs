@@ -44,7 +44,9 @@ pub use lex::outline::{Outline, PieceKind};
 pub use lex::place::{Places, bytes_of};
 pub use lex::shape::shape;
 pub use statement::absent::{AbsentObject, DropAbsent};
-pub use statement::access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
+pub use statement::access::{
+    Access, Grant, Granted, GrantedOn, MembershipOptions, RoleOption, RoleSpec, SettingChange,
+};
 pub use statement::aggregate::{AggregateOptions, CreateAggregate};
 pub use statement::collation::CollationStatement;
 pub use statement::definition::{Change, Commented, Definition, TableAction};

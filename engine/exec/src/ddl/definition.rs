@@ -39,6 +39,9 @@ pub fn for_cluster(client: &Client, mut stored: Stored) -> Stored {
 pub async fn settled_key(writer: &mut Writer<'_, '_>, partitioning: &Partitioning) -> Result<Arc<Partitioning>> {
     let mut kept = partitioning.clone();
     kept.is_exact = writer.context.client.version().has(Feature::ExactKeys);
+    if !writer.context.client.version().has(Feature::NewerSchemas) {
+        kept.keys.iter_mut().for_each(|key| key.order = None);
+    }
     for text in kept.keys.iter_mut().filter_map(|key| key.expression.as_mut()).collect::<Vec<_>>() {
         *text = settled(writer, text).await?;
     }

@@ -1,7 +1,10 @@
 //! Roles: their attributes, memberships and default settings.
 //!
 //! The rules are those of PostgreSQL 15: superusers change superusers, CREATEROLE changes the others, and every role its
-//! own password and settings.
+//! own password and settings. Under `createrole_needs_admin` they are those of PostgreSQL 16: CREATEROLE changes only the
+//! roles on which it has the admin option, and gets that option on the roles that it creates.
+//!
+//! Invariant: a role under that setting cannot make or empower a role that is free of it.
 
 use super::writer::{Writer, name_taken};
 use super::{owner, password};
@@ -11,10 +14,12 @@ use crate::settings::{self, canonical, joined};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::rights::DATABASE_OWNER;
 use quorate_planner::catalog::{
-    DatabaseId, Descriptor, Membership, POSTGRES_ROLE, ROOT_ROLE, Role, RoleId, RoleRecord, Settings,
+    CREATEROLE_NEEDS_ADMIN, DatabaseId, Descriptor, Membership, MembershipLimits, POSTGRES_ROLE, ROOT_ROLE, Role,
+    RoleId, RoleRecord, Settings,
 };
-use quorate_planner::parser::{Grant, RoleOption, RoleSpec, SettingChange};
+use quorate_planner::parser::{Grant, MembershipOptions, RoleOption, RoleSpec, SettingChange};
 use quorate_planner::plan::needs::denied_owner;
+use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
@@ -72,8 +77,18 @@ fn apply(writer: &Writer<'_, '_>, role: &mut Role, options: &[RoleOption]) -> Re
         match option {
             O::Superuser(on) => role.superuser = *on,
             O::Login(on) => role.login = *on,
-            O::CreateDb(on) => role.record.create_db = *on,
-            O::CreateRole(on) => role.record.create_role = *on,
+            O::CreateDb(on) => {
+                let has_it = writer.view.role(writer.actor().role).is_some_and(|own| own.record.create_db);
+                let is_allowed = *on == role.record.create_db || has_it || !needs_admin(writer);
+                unless_denied(is_allowed, "must have CREATEDB to change the createdb attribute")?;
+                role.record.create_db = *on;
+            }
+            O::CreateRole(on) => {
+                role.record.create_role = *on;
+                if *on && needs_admin(writer) {
+                    limit_createrole(&mut role.record);
+                }
+            }
             O::Inherit(on) => role.record.inherit = *on,
             O::Replication(on) => role.record.replication = *on,
             O::BypassRls(on) => role.record.bypass_rls = *on,
@@ -96,6 +111,23 @@ fn apply(writer: &Writer<'_, '_>, role: &mut Role, options: &[RoleOption]) -> Re
         }
     }
     Ok(())
+}
+
+fn limit_createrole(record: &mut RoleRecord) {
+    let place = record.settings.iter().position(|(database, _)| database.is_none());
+    let mut settings = place.map_or_else(Vec::new, |place| record.settings.remove(place).1);
+    settings.retain(|(name, _)| name != CREATEROLE_NEEDS_ADMIN);
+    settings.push((CREATEROLE_NEEDS_ADMIN.to_owned(), "on".to_owned()));
+    record.settings.push((None, settings));
+}
+
+/// Nodes of earlier releases would neither read nor enforce the limits of PostgreSQL 16.
+fn need_newer_roles(writer: &Writer<'_, '_>, what: &str) -> Result<()> {
+    if writer.context.client.version().has(Feature::NewerSchemas) {
+        return Ok(());
+    }
+    let message = format!("{what} needs cluster version {}", Feature::NewerSchemas.since());
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
 }
 
 /// CREATE ROLE.
@@ -131,6 +163,13 @@ pub async fn create(
     let mut role = Role { id, name: name.to_owned(), login: false, superuser: false, verifier: None, record };
     apply(writer, &mut role, options)?;
     writer.put(Descriptor::Role(role)).await?;
+    if needs_admin(writer) {
+        need_newer_roles(writer, CREATEROLE_NEEDS_ADMIN)?;
+        let mut creator = id_of(writer, actor.role)?.as_ref().clone();
+        let limits = MembershipLimits { inherit: Some(false), bars_set: true };
+        creator.record.member_of.push(Membership { role: id, admin: true, grantor: POSTGRES_ROLE, limits });
+        writer.put(Descriptor::Role(creator)).await?;
+    }
     for option in options {
         let (roles, members, admin) = match option {
             O::InRoles(roles) => (roles_of(writer, roles)?, vec![id], false),
@@ -139,7 +178,7 @@ pub async fn create(
             _ => continue,
         };
         for role in roles {
-            add_members(writer, &role, &members, admin, actor.role).await?;
+            add_members(writer, &role, &members, (admin, MembershipOptions::default()), actor.role).await?;
         }
     }
     Ok(())
@@ -158,6 +197,19 @@ fn may_create_roles(writer: &Writer<'_, '_>) -> bool {
     actor.superuser || writer.view.role(actor.role).is_some_and(|role| role.record.create_role)
 }
 
+/// Whether the current role's CREATEROLE is that of PostgreSQL 16.
+fn needs_admin(writer: &Writer<'_, '_>) -> bool {
+    let actor = writer.actor();
+    let of_role = writer.view.role(actor.role).is_some_and(|role| role.record.createrole_needs_admin());
+    !actor.superuser && (of_role || writer.context.env.settings.get(CREATEROLE_NEEDS_ADMIN) == Some("on"))
+}
+
+/// Whether the current role's CREATEROLE reaches a role.
+fn may_manage(writer: &Writer<'_, '_>, role: &Role) -> bool {
+    may_create_roles(writer)
+        && (!needs_admin(writer) || writer.view.is_admin(writer.actor().role, role.id, writer.database()))
+}
+
 /// ALTER ROLE with options.
 pub async fn alter(writer: &mut Writer<'_, '_>, spec: &RoleSpec, options: &[RoleOption]) -> Result<()> {
     use RoleOption as O;
@@ -173,7 +225,7 @@ pub async fn alter(writer: &mut Writer<'_, '_>, spec: &RoleSpec, options: &[Role
         unless_denied(actor.superuser, message)?;
     } else if names(|it| matches!(it, O::BypassRls(_))) {
         unless_denied(actor.superuser, "must be superuser to change bypassrls attribute")?;
-    } else if !may_create_roles(writer) {
+    } else if !may_manage(writer, &role) {
         let is_own_password = actor.role == role.id && matches!(options, [O::Password(_)]);
         unless_denied(is_own_password, "permission denied")?;
     }
@@ -213,7 +265,7 @@ pub async fn rename(writer: &mut Writer<'_, '_>, spec: &RoleSpec, name: &str) ->
     if role.superuser {
         unless_denied(actor.superuser, "must be superuser to rename superusers")?;
     } else {
-        unless_denied(may_create_roles(writer), "permission denied to rename role")?;
+        unless_denied(may_manage(writer, &role), "permission denied to rename role")?;
     }
     writer.put(Descriptor::Role(Role { name: name.to_owned(), ..role.as_ref().clone() })).await
 }
@@ -241,6 +293,7 @@ pub async fn drop(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], if_exists: bo
             }
         }
         unless_denied(!role.superuser || actor.superuser, "must be superuser to drop superusers")?;
+        unless_denied(may_manage(writer, &role), "permission denied to drop role")?;
         if [ROOT_ROLE, POSTGRES_ROLE].contains(&role.id) || role.name.starts_with("pg_") {
             let message = format!("cannot drop role {name} because it is required by the database system");
             return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message));
@@ -273,6 +326,9 @@ pub async fn membership(writer: &mut Writer<'_, '_>, grant: &Grant) -> Result<()
         None => actor.role,
     };
     let members = ids(writer, &grant.grantees)?;
+    if grant.membership.inherit.is_some() || grant.membership.set == Some(false) {
+        need_newer_roles(writer, "a membership with the option INHERIT or SET")?;
+    }
     for granted in &grant.granted {
         if !granted.columns.is_empty() {
             let message = "column names cannot be included in GRANT/REVOKE ROLE";
@@ -280,9 +336,9 @@ pub async fn membership(writer: &mut Writer<'_, '_>, grant: &Grant) -> Result<()
         }
         let role = role_of(writer, &RoleSpec::Named(granted.name.clone()))?;
         if grant.grant {
-            add_members(writer, &role, &members, grant.option, grantor).await?;
+            add_members(writer, &role, &members, (grant.option, grant.membership), grantor).await?;
         } else {
-            remove_members(writer, &role, &members, grant.option).await?;
+            remove_members(writer, &role, &members, grant).await?;
         }
     }
     Ok(())
@@ -293,7 +349,7 @@ fn may_change_members(writer: &Writer<'_, '_>, role: &Role) -> Result<()> {
     if role.superuser {
         return unless_denied(actor.superuser, "must be superuser to alter superusers");
     }
-    if may_create_roles(writer) || writer.view.is_admin(actor.role, role.id, writer.database()) {
+    if may_manage(writer, role) || writer.view.is_admin(actor.role, role.id, writer.database()) {
         return Ok(());
     }
     denied(format!("must have admin option on role \"{}\"", role.name))
@@ -303,7 +359,7 @@ async fn add_members(
     writer: &mut Writer<'_, '_>,
     role: &Role,
     members: &[RoleId],
-    admin: bool,
+    (admin, options): (bool, MembershipOptions),
     grantor: RoleId,
 ) -> Result<()> {
     may_change_members(writer, role)?;
@@ -323,35 +379,53 @@ async fn add_members(
             let message = format!("role \"{}\" is a member of role \"{}\"", role.name, member.name);
             return Err(Error::new(SqlState::INVALID_GRANT_OPERATION, message));
         }
-        let known = member.record.member_of.iter_mut().find(|membership| membership.role == role.id);
-        match known {
-            Some(known) if !admin || known.admin => {
-                let text = format!("role \"{}\" is already a member of role \"{}\"", member.name, role.name);
-                writer.context.env.notice(Notice::new(text));
-                continue;
-            }
-            Some(known) => (known.admin, known.grantor) = (true, grantor),
-            None => member.record.member_of.push(Membership { role: role.id, admin, grantor }),
+        // A limited membership stands beside those of other grantors, so that a role keeps its admin option when it
+        // grants a role to itself for a while.
+        let stands_beside = |it: &Membership| it.grantor != grantor && it.limits != MembershipLimits::default();
+        let memberships = &mut member.record.member_of;
+        let place = memberships.iter().position(|it| it.role == role.id && !stands_beside(it));
+        let known = place.map(|place| memberships[place]);
+        let new = with_options(known.unwrap_or(Membership::new(role.id, grantor)), admin, options);
+        if known == Some(new) {
+            let text = format!("role \"{}\" is already a member of role \"{}\"", member.name, role.name);
+            writer.context.env.notice(Notice::new(text));
+            continue;
+        }
+        match place {
+            Some(place) => memberships[place] = Membership { grantor, ..new },
+            None => memberships.push(new),
         }
         writer.put(Descriptor::Role(member)).await?;
     }
     Ok(())
 }
 
-async fn remove_members(writer: &mut Writer<'_, '_>, role: &Role, members: &[RoleId], admin_only: bool) -> Result<()> {
+fn with_options(membership: Membership, admin: bool, options: MembershipOptions) -> Membership {
+    let limits = MembershipLimits {
+        inherit: options.inherit.or(membership.limits.inherit),
+        bars_set: options.set.map_or(membership.limits.bars_set, |may_set| !may_set),
+    };
+    Membership { admin: admin || membership.admin && !options.ends_admin, limits, ..membership }
+}
+
+async fn remove_members(writer: &mut Writer<'_, '_>, role: &Role, members: &[RoleId], revoke: &Grant) -> Result<()> {
     may_change_members(writer, role)?;
+    let (actor, options) = (writer.actor().role, MembershipOptions { ends_admin: revoke.option, ..revoke.membership });
     for id in members {
         let mut member = id_of(writer, *id)?.as_ref().clone();
         let memberships = &mut member.record.member_of;
-        let Some(place) = memberships.iter().position(|membership| membership.role == role.id) else {
+        let is_own = |it: &Membership| it.role == role.id && it.grantor == actor && *id == actor;
+        let has_own = memberships.iter().any(is_own);
+        let is_meant = |it: &Membership| if has_own { is_own(it) } else { it.role == role.id };
+        if !memberships.iter().any(is_meant) {
             let text = format!("role \"{}\" is not a member of role \"{}\"", member.name, role.name);
             writer.context.env.notice(Notice::warning(SqlState::WARNING, text));
             continue;
-        };
-        if admin_only {
-            memberships[place].admin = false;
+        }
+        if options == MembershipOptions::default() {
+            memberships.retain(|it| !is_meant(it));
         } else {
-            memberships.remove(place);
+            memberships.iter_mut().filter(|it| is_meant(it)).for_each(|it| *it = with_options(*it, false, options));
         }
         writer.put(Descriptor::Role(member)).await?;
     }
@@ -371,7 +445,7 @@ pub async fn set(
         if role.superuser {
             unless_denied(actor.superuser, "must be superuser to alter superusers")?;
         } else {
-            unless_denied(may_create_roles(writer) || role.id == actor.role, "permission denied")?;
+            unless_denied(may_manage(writer, role) || role.id == actor.role, "permission denied")?;
         }
     }
     let database: Option<DatabaseId> = match database {
@@ -414,7 +488,7 @@ pub async fn set(
 }
 
 fn change_settings(writer: &Writer<'_, '_>, settings: &mut Settings, change: &SettingChange) -> Result<()> {
-    let (name, value) = match change {
+    let (name, mut value) = match change {
         SettingChange::Reset(None) => {
             settings.retain(|(name, _)| settings::may_set(&writer.actor(), name).is_err());
             return Ok(());
@@ -427,9 +501,14 @@ fn change_settings(writer: &Writer<'_, '_>, settings: &mut Settings, change: &Se
     };
     let name = canonical(name);
     settings::may_set(&writer.actor(), &name)?;
-    if let Some(value) = &value {
+    if let Some(value) = &mut value {
         // Roles are looked up when a session begins.
-        settings::Settings::new().set(&name, value, false, false)?;
+        let mut checked = settings::Settings::new();
+        checked.set(&name, value, false, false)?;
+        if name == CREATEROLE_NEEDS_ADMIN {
+            need_newer_roles(writer, CREATEROLE_NEEDS_ADMIN)?;
+            checked.get(&name).unwrap_or("on").clone_into(value);
+        }
     }
     settings.retain(|(known, _)| *known != name);
     settings.extend(value.map(|value| (name, value)));

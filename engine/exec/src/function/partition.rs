@@ -5,10 +5,12 @@ use super::index_definition::is_call;
 use super::{Call, shown_stored, text_value};
 use crate::eval::Env;
 use quorate_planner::catalog::stored::quoted;
-use quorate_planner::catalog::{CatalogView, Datum, PartitionBound, PartitionKey, Relation, Table, TableId};
+use quorate_planner::catalog::{
+    CatalogView, Datum, PartitionBound, PartitionKey, PartitionStrategy, Relation, Table, TableId,
+};
 use quorate_planner::plan::CatalogFn;
 use quorate_types::error::Result;
-use quorate_types::{Array, Type, Value};
+use quorate_types::{Array, Collation, Type, Value};
 use std::sync::Arc;
 
 pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
@@ -81,11 +83,26 @@ pub fn key_text(env: &Env, table: &Table, key: &PartitionKey) -> String {
 /// `RANGE (day)`
 fn key_definition(env: &Env, table: &Table) -> Option<String> {
     let partitioning = table.partitioning.as_ref()?;
+    let is_range = partitioning.strategy == PartitionStrategy::Range;
     let keys = partitioning.keys.iter().map(|key| match key_text(env, table, key) {
+        text if key.expression.is_none() && is_range => text + &other_order(env, table, key).unwrap_or_default(),
         text if key.expression.is_none() || is_call(&text) => text,
         text => format!("({text})"),
     });
     Some(format!("{} ({})", partitioning.strategy.name(), keys.collect::<Vec<_>>().join(", ")))
+}
+
+/// The COLLATE clause of a column whose ranges have another order than its own.
+fn other_order(env: &Env, table: &Table, key: &PartitionKey) -> Option<String> {
+    let catalog = &env.facts.catalog;
+    if !key.ty.is_string() || key.ty.is_citext() || *key.ty.base() == Type::Name && key.order.is_none() {
+        return None;
+    }
+    let of_database = catalog.database(catalog.schema(table.schema)?.database)?.locale.collation;
+    let own = key.ty.collation().filter(|own| *own != Collation::DEFAULT).or(Collation::from_oid(of_database));
+    let oid = |collation: Option<Collation>| collation.filter(|it| it.is_linguistic()).unwrap_or(Collation::C).oid();
+    let name = catalog.spelled_collation(Some(&env.facts.search_path), oid(key.collation()))?;
+    (oid(own) != oid(key.collation())).then(|| format!(" COLLATE {name}"))
 }
 
 /// A value of a bound as a constant, and whether that is quoted.

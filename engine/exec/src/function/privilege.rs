@@ -234,7 +234,11 @@ fn has_role(call: &Call<'_>) -> Result<Value> {
     let kind = upper.split_whitespace().next().unwrap_or_default();
     match kind {
         "MEMBER" | "USAGE" if asks_admin => Ok(Value::Bool(rights(call).is_admin(actor.role, role, database))),
-        "MEMBER" if upper == kind => Ok(Value::Bool(rights(call).is_member(actor.role, role, database))),
+        "MEMBER" if upper == kind => {
+            let is_member = || rights(call).roles_of(actor.role, database, false).contains(&role);
+            Ok(Value::Bool(actor.superuser || is_member()))
+        }
+        "SET" if upper == kind => Ok(Value::Bool(rights(call).is_member(actor.role, role, database))),
         "USAGE" if upper == kind => Ok(Value::Bool(actor.holds(role))),
         _ => {
             let message = format!("unrecognized privilege type: \"{word}\"");

@@ -6,9 +6,10 @@ use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The settings that only superusers change, as in PostgreSQL: they lift limits and rules, or decide what is recorded.
-const OF_SUPERUSERS: [&str; 26] = [
+const OF_SUPERUSERS: [&str; 27] = [
     "commit_delay",
     "compute_query_id",
+    "createrole_needs_admin",
     "deadlock_timeout",
     "lc_messages",
     "log_duration",

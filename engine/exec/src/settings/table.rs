@@ -224,6 +224,7 @@ pub const DEFINITIONS: &[Definition] = &[
     real("cpu_index_tuple_cost", "0.005", (0.0, f64::MAX), "Sets the cost of processing an index entry."),
     real("cpu_operator_cost", "0.0025", (0.0, f64::MAX), "Sets the cost of processing an operator or function call."),
     real("cpu_tuple_cost", "0.01", (0.0, f64::MAX), "Sets the cost of processing a row."),
+    define("createrole_needs_admin", "off", Kind::Bool, "Limits CREATEROLE to the roles with the admin option."),
     real("cursor_tuple_fraction", "0.1", (0.0, 1.0), "Sets the fraction of a cursor that is expected to be read."),
     define("data_checksums", "on", Kind::Fixed, "Shows whether data checksums are turned on for this cluster."),
     define(

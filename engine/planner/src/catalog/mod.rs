@@ -78,14 +78,16 @@ pub use missing::MissingValue;
 pub use names::{CatalogNames, parse_qualified};
 pub use object::{Dependency, Object, Part, Tie};
 pub use operator_class::OperatorClass;
-pub use partition::{Datum, Partition, PartitionBound, PartitionKey, Partitioning};
+pub use partition::{Datum, KeyOrder, Partition, PartitionBound, PartitionKey, Partitioning};
 pub use path::{SearchPath, TEMPORARY_SCHEMA};
 pub use policy::{Policy, RowSecurity};
 pub use quorate_types::identifier::{closest, quote_ident};
 pub use renumber::{id_within, renumbered_oid};
 pub use replica_identity::ReplicaIdentity;
 pub use rights::Actor;
-pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};
+pub use role::{
+    CREATEROLE_NEEDS_ADMIN, DefaultAcl, Membership, MembershipLimits, Ownership, Role, RoleRecord, Settings,
+};
 pub use stored::Stored;
 pub use system::VirtualTable;
 pub use user_type::{DomainCheck, UserType};

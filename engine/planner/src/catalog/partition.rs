@@ -16,8 +16,9 @@ use super::depend::uses_of_sql;
 use super::{CatalogView, ColumnId, Dependency, ForeignKey, Index, Object, Reference, Stored, Table, TableId, Tie};
 use crate::parser::PartitionStrategy;
 use quorate_function::partition::{hash_of_key, hash_of_spellings};
+use quorate_types::collation::{HAS_LOCALES, KEY_VERSION, Rules};
 use quorate_types::error::Result;
-use quorate_types::{Type, Value, row};
+use quorate_types::{Collation, Type, Value, row};
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
@@ -56,8 +57,43 @@ pub struct PartitionKey {
     pub column: ColumnId,
     pub expression: Option<Stored>,
     pub ty: Type,
+    /// The order of the strings in ranges; `None` is that of their bytes, which all keys had before cluster version 6.
+    pub order: Option<KeyOrder>,
 }
-tagged! { struct PartitionKey { 1 column, 2 expression, 3 ty } }
+tagged! { struct PartitionKey { 1 column, 2 expression, 3 ty, 4 order } }
+
+/// The collation of a key of ranges. Its bounds hold sort keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeyOrder {
+    oid: u32,
+    rules: u64,
+    /// The version of the sort keys.
+    version: u32,
+}
+tagged! { struct KeyOrder { 1 oid, 2 rules, 3 version } }
+
+impl KeyOrder {
+    pub fn new(collation: Collation) -> KeyOrder {
+        KeyOrder { oid: collation.oid(), rules: collation.rules().0, version: KEY_VERSION }
+    }
+
+    /// Whether this build would make other sort keys.
+    pub fn is_stale(self) -> bool {
+        self.version != KEY_VERSION || !HAS_LOCALES
+    }
+}
+
+impl PartitionKey {
+    /// The collation of its ranges, unless they go by bytes.
+    pub fn collation(&self) -> Option<Collation> {
+        self.order.map(|it| Collation::from_oid(it.oid).unwrap_or(Collation::defined(it.oid, Rules(it.rules))))
+    }
+
+    fn encode(&self, value: &Value, is_exact: bool, out: &mut Vec<u8>) {
+        let sort_key = self.collation().map(|collation| collation.key(value));
+        row::encode_key_with(out, sort_key.as_ref().unwrap_or(value), false, is_exact);
+    }
+}
 
 /// A partition, from its parent's side.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,10 +129,10 @@ pub struct Datum {
 tagged! { struct Datum { 1 key, 2 row } }
 
 impl Datum {
-    /// A value, which may be NULL, in a bound of this partitioning.
-    pub fn new(value: &Value, partitioning: &Partitioning) -> Datum {
+    /// A value, which may be NULL, for the part of a partitioning's key at `place`.
+    pub fn new(value: &Value, partitioning: &Partitioning, place: usize) -> Datum {
         let mut datum = Datum { key: Vec::new(), row: Vec::new() };
-        row::encode_key_with(&mut datum.key, value, false, partitioning.is_exact);
+        partitioning.keys[place].encode(value, partitioning.is_exact, &mut datum.key);
         row::encode_row([(1, value), (2, &Value::Bool(true))], &mut datum.row);
         datum
     }
@@ -214,7 +250,7 @@ impl Partitioning {
     pub fn route(&self, key: &[Value]) -> Option<usize> {
         let bounded = &self.partitions[..self.partitions.len() - usize::from(self.default_partition().is_some())];
         let mut wanted = Vec::new();
-        key.iter().for_each(|value| row::encode_key_with(&mut wanted, value, false, self.is_exact));
+        self.keys.iter().zip(key).for_each(|(part, value)| part.encode(value, self.is_exact, &mut wanted));
         let found = match self.strategy {
             PartitionStrategy::List => {
                 let listed = self.listed.0.get_or_init(|| self.sorted_lists());
@@ -427,6 +463,7 @@ pub(super) fn uses(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
         edges.extend(partitioning.columns().into_iter().map(column));
         let texts = partitioning.keys.iter().filter_map(|key| key.expression.as_ref());
         edges.extend(texts.flat_map(|text| uses_of_sql(whole, text)));
+        edges.extend(partitioning.keys.iter().filter_map(|key| whole.uses_collation(key.order?.oid)));
     }
     let Some(parent) = catalog.parent_of(table) else { return edges };
     edges.push(whole.uses(Object::whole(parent.id.0), Tie::Auto));

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   role ──member of──► roles whose rights it has ──► access lists ──► Rights
-//!                       (not those that it has to become first: NOINHERIT)
+//!                       (not those that it has to become first: NOINHERIT, INHERIT FALSE)
 //! ```
 //! Before any GRANT or REVOKE an object has PostgreSQL's default rights: its owner may do everything, and PUBLIC may
 //! connect to databases and read most system tables.
@@ -13,7 +13,7 @@
 use super::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
 use super::descriptor::{ColumnId, DatabaseId, FIRST_USER_OID, RoleId};
 use super::descriptor::{POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA};
-use super::role::Ownership;
+use super::role::{Membership, Ownership, RoleRecord};
 use super::routine::Routine;
 use super::{CatalogView, Relation, SchemaId, VirtualTable, id_within, system};
 use quorate_types::error::{Error, Result, SqlState};
@@ -237,16 +237,23 @@ impl CatalogView {
     /// The roles that a role is a member of, itself among them; `inherited`: only those whose rights it has without SET ROLE.
     /// The owner of the database is a member of the role that stands for it.
     pub fn roles_of(&self, role: RoleId, database: DatabaseId, inherited: bool) -> BTreeSet<RoleId> {
+        self.reached([role].into(), database, if inherited { inherits } else { |_, _| true })
+    }
+
+    /// These roles, and those that they reach through the memberships that `counts` accepts.
+    fn reached(
+        &self,
+        mut found: BTreeSet<RoleId>,
+        database: DatabaseId,
+        counts: fn(&RoleRecord, &Membership) -> bool,
+    ) -> BTreeSet<RoleId> {
         let owner = self.owner(ObjectClass::Database, database.0);
-        let (mut found, mut next) = (BTreeSet::from([role]), vec![role]);
+        let mut next = Vec::from_iter(found.iter().copied());
         while let Some(role) = next.pop() {
             let Some(record) = self.role(role).map(|role| &role.record) else { continue };
-            if inherited && !record.inherit {
-                continue;
-            }
-            let implied = (Some(role) == owner).then_some(DATABASE_OWNER);
-            let roles = record.member_of.iter().map(|membership| membership.role).chain(implied);
-            next.extend(roles.filter(|role| found.insert(*role)));
+            let implied = (Some(role) == owner).then(|| Membership::new(DATABASE_OWNER, role));
+            let counted = record.member_of.iter().chain(&implied).filter(|membership| counts(record, membership));
+            next.extend(counted.map(|membership| membership.role).filter(|role| found.insert(*role)));
         }
         found
     }
@@ -262,7 +269,7 @@ impl CatalogView {
     pub fn is_member(&self, role: RoleId, other: RoleId, database: DatabaseId) -> bool {
         role == other
             || self.role(role).is_some_and(|role| role.superuser)
-            || self.roles_of(role, database, false).contains(&other)
+            || self.reached([role].into(), database, |_, membership| !membership.limits.bars_set).contains(&other)
     }
 
     /// Whether one role may make others members of another.
@@ -271,8 +278,10 @@ impl CatalogView {
             let memberships = self.role(role).map_or(&[][..], |role| &role.record.member_of);
             memberships.iter().any(|membership| membership.role == of && membership.admin)
         };
+        // An admin of a role can give itself the option to become it.
+        let becomes = self.reached([role].into(), database, |_, it| it.admin || !it.limits.bars_set);
         self.role(role).is_some_and(|role| role.superuser)
-            || role != of && self.roles_of(role, database, false).into_iter().any(is_admin)
+            || role != of && self.reached(becomes, database, inherits).into_iter().any(is_admin)
     }
 
     /// The role that SET ROLE (`role`) or SET SESSION AUTHORIZATION (`session_authorization`) names.
@@ -299,6 +308,10 @@ impl CatalogView {
         }
         Ok(wanted.id)
     }
+}
+
+fn inherits(member: &RoleRecord, membership: &Membership) -> bool {
+    membership.limits.inherit.unwrap_or(member.inherit)
 }
 
 impl Routine {

@@ -16,7 +16,11 @@ use super::acl::Acl;
 use super::codec::tagged;
 use super::descriptor::POSTGRES_ROLE;
 use super::descriptor::{ColumnId, DatabaseId, RoleId, SchemaId};
+use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
+
+/// The setting that gives CREATEROLE the meaning that it has from PostgreSQL 16 on.
+pub const CREATEROLE_NEEDS_ADMIN: &str = "createrole_needs_admin";
 
 /// A role that may own things or log in.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,13 +99,24 @@ impl RoleRecord {
         if superuser {
             return RoleRecord::of_superuser();
         }
-        let everything = Membership { role: POSTGRES_ROLE, admin: false, grantor: POSTGRES_ROLE };
+        let everything = Membership::new(POSTGRES_ROLE, POSTGRES_ROLE);
         RoleRecord { member_of: vec![everything], ..RoleRecord::default() }
+    }
+
+    /// The value that the role gives to a setting in all databases (`None`) or in one.
+    pub fn setting(&self, database: Option<DatabaseId>, name: &str) -> Option<&str> {
+        let (_, settings) = self.settings.iter().find(|(known, _)| *known == database)?;
+        settings.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+    }
+
+    /// Whether the role has [`CREATEROLE_NEEDS_ADMIN`] in all databases, which holds after SET ROLE too.
+    pub fn createrole_needs_admin(&self) -> bool {
+        self.setting(None, CREATEROLE_NEEDS_ADMIN) == Some("on")
     }
 }
 
 /// A membership in a role.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership {
     /// The role that it is a member of.
     pub role: RoleId,
@@ -109,7 +124,40 @@ pub struct Membership {
     pub admin: bool,
     /// The role that granted the membership.
     pub grantor: RoleId,
+    /// Stored behind the record, and only if some membership has other limits than the default.
+    pub limits: MembershipLimits,
 }
+
+/// The options of a membership that PostgreSQL 16 has added.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct MembershipLimits {
+    /// Whether the member has the role's rights; `None` leaves that to the member's own attribute.
+    pub inherit: Option<bool>,
+    /// SET FALSE: the member may not become the role.
+    pub bars_set: bool,
+}
+
+impl Membership {
+    /// A membership without options.
+    pub fn new(role: RoleId, grantor: RoleId) -> Membership {
+        Membership { role, admin: false, grantor, limits: MembershipLimits::default() }
+    }
+}
+
+impl Encode for Membership {
+    fn encode<E: bincode::enc::Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
+        (self.role, self.admin, self.grantor).encode(encoder)
+    }
+}
+
+impl<C> Decode<C> for Membership {
+    fn decode<D: bincode::de::Decoder<Context = C>>(decoder: &mut D) -> Result<Membership, DecodeError> {
+        let (role, admin, grantor) = Decode::decode(decoder)?;
+        Ok(Membership { admin, ..Membership::new(role, grantor) })
+    }
+}
+
+bincode::impl_borrow_decode!(Membership);
 
 /// Rights on objects that are still to be made in a database: ALTER DEFAULT PRIVILEGES.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

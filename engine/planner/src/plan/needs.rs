@@ -343,6 +343,12 @@ impl Need {
             Need::Call { .. } => Ok(()),
             Need::CreateDatabases(message) | Need::Superuser(message) => denied(*message),
             Need::Comment(role) if view.role(*role).is_some_and(|role| role.superuser) => denied("must be superuser"),
+            Need::Comment(role)
+                if view.role(actor.role).is_some_and(|own| own.record.createrole_needs_admin())
+                    && !view.is_admin(actor.role, *role, DatabaseId::default()) =>
+            {
+                denied("must have admin option on the role")
+            }
             Need::Comment(_) if view.role(actor.role).is_some_and(|role| role.record.create_role) => Ok(()),
             Need::Comment(_) => denied("must have CREATEROLE privilege"),
         }

@@ -65,6 +65,14 @@ pub struct Granted {
     pub columns: Vec<String>,
 }
 
+/// The options of a membership that PostgreSQL 16 has added, and `ADMIN FALSE`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MembershipOptions {
+    pub inherit: Option<bool>,
+    pub set: Option<bool>,
+    pub ends_admin: bool,
+}
+
 /// The clauses that GRANT and REVOKE share.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grant {
@@ -76,6 +84,8 @@ pub struct Grant {
     pub grantees: Vec<RoleSpec>,
     /// WITH GRANT or ADMIN OPTION; of REVOKE, that option alone.
     pub option: bool,
+    /// The other options that a GRANT of roles names, or that a REVOKE turns off in place of the membership.
+    pub membership: MembershipOptions,
     /// GRANTED BY.
     pub by: Option<RoleSpec>,
     pub cascade: bool,
@@ -330,6 +340,7 @@ pub(crate) fn alter_role(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             granted,
             grantees,
             option: false,
+            membership: MembershipOptions::default(),
             by: None,
             cascade: false,
         }));
@@ -410,22 +421,29 @@ pub(crate) fn grant(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let (mut grant, mut of_role) = begin(cursor)?;
     let on = if cursor.eat("on") { Some(granted_on(cursor)?) } else { None };
     of_role |= on.is_none();
-    finish(cursor, &mut grant, if of_role { "admin" } else { "grant" })?;
+    if of_role && on.is_some() {
+        return Err(Error::new(SqlState::SYNTAX_ERROR, "only memberships have the options ADMIN, INHERIT and SET"));
+    }
+    finish(cursor, &mut grant, of_role)?;
     match on {
         Some(on) => Ok(StatementKind::Definition(Box::new(Definition::Rights(grant, on)))),
         None => access(Access::Membership(grant)),
     }
 }
 
-/// Parses the verb and the privileges or roles. Also returns whether ADMIN OPTION FOR shows that they are roles.
+/// Parses the verb and the privileges or roles. Also returns whether a revoked option shows that they are roles.
 fn begin(cursor: &mut Cursor<'_>) -> Result<(Grant, bool)> {
     let is_grant = cursor.eat("grant");
     let mut option = false;
     let mut of_role = false;
+    let mut membership = MembershipOptions::default();
     if !is_grant {
         cursor.expect("revoke")?;
         of_role = cursor.eat("admin option for");
         option = of_role || cursor.eat("grant option for");
+        membership.inherit = (!option && cursor.eat("inherit option for")).then_some(false);
+        membership.set = (!option && cursor.eat("set option for")).then_some(false);
+        of_role |= membership != MembershipOptions::default();
     }
     let granted = list(cursor, |cursor| {
         let name = if cursor.eat("all") {
@@ -443,24 +461,43 @@ fn begin(cursor: &mut Cursor<'_>) -> Result<(Grant, bool)> {
         }
         Ok(Granted { name, columns })
     })?;
-    Ok((Grant { grant: is_grant, granted, grantees: Vec::new(), option, by: None, cascade: false }, of_role))
+    let grant = Grant { grant: is_grant, granted, grantees: Vec::new(), option, membership, by: None, cascade: false };
+    Ok((grant, of_role))
 }
 
 /// Parses the grantees and the options after them.
-fn finish(cursor: &mut Cursor<'_>, grant: &mut Grant, option: &str) -> Result<()> {
+fn finish(cursor: &mut Cursor<'_>, grant: &mut Grant, of_role: bool) -> Result<()> {
     cursor.expect(if grant.grant { "to" } else { "from" })?;
     grant.grantees = list(cursor, |cursor| {
         cursor.eat("group");
         role_spec(cursor)
     })?;
-    if grant.grant && cursor.eat(&format!("with {option} option")) {
-        grant.option = true;
+    if grant.grant && !of_role {
+        grant.option = cursor.eat("with grant option");
+    } else if grant.grant && cursor.eat("with") {
+        list(cursor, |cursor| membership_option(cursor, grant))?;
     }
     if cursor.eat("granted by") {
         grant.by = Some(role_spec(cursor)?);
     }
     if !grant.grant {
         grant.cascade = cascade(cursor);
+    }
+    Ok(())
+}
+
+/// Parses `ADMIN OPTION`, `INHERIT FALSE` or their like.
+fn membership_option(cursor: &mut Cursor<'_>, grant: &mut Grant) -> Result<()> {
+    let name = ["admin", "inherit", "set"].into_iter().find(|name| cursor.eat(name));
+    let name = name.ok_or_else(|| cursor.unexpected())?;
+    let is_on = cursor.eat("option") || cursor.eat("true");
+    if !is_on {
+        cursor.expect("false")?;
+    }
+    match name {
+        "admin" => (grant.option, grant.membership.ends_admin) = (is_on, !is_on),
+        "inherit" => grant.membership.inherit = Some(is_on),
+        _ => grant.membership.set = Some(is_on),
     }
     Ok(())
 }
@@ -514,7 +551,10 @@ pub(crate) fn defaults(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             break;
         }
     }
-    let (mut grant, _) = begin(cursor)?;
+    let (mut grant, of_role) = begin(cursor)?;
+    if of_role {
+        return Err(cursor.unexpected());
+    }
     cursor.expect("on")?;
     let kinds = ["tables", "sequences", "functions", "types", "schemas"];
     let kind = match kinds.into_iter().find(|kind| cursor.eat(kind)) {
@@ -524,6 +564,6 @@ pub(crate) fn defaults(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             "functions"
         }
     };
-    finish(cursor, &mut grant, "grant")?;
+    finish(cursor, &mut grant, false)?;
     access(Access::Defaults { roles, schemas, grant, kind })
 }

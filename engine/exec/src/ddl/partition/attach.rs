@@ -128,14 +128,14 @@ fn refuse_columns(env: &Env, parent: &Table, child: &Table, is_new: bool) -> Res
 
 async fn range_end(context: &mut Context<'_>, parent: &Partitioning, datums: &[NewDatum]) -> Result<Vec<Datum>> {
     let mut end = Vec::with_capacity(datums.len());
-    for datum in datums {
+    for (place, datum) in datums.iter().enumerate() {
         end.push(match datum {
             NewDatum::Extreme { greatest } => Datum::extreme(*greatest),
             NewDatum::Value(expr) => match context.value(expr, &[]).await? {
                 value if value.is_null() => {
                     return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "cannot specify NULL in range bound"));
                 }
-                value => Datum::new(&value, parent),
+                value => Datum::new(&value, parent, place),
             },
         });
     }
@@ -154,7 +154,7 @@ async fn computed(context: &mut Context<'_>, parent: &Partitioning, bound: &NewB
             PartitionBound::List(
                 values
                     .iter()
-                    .map(|value| Datum::new(value, parent))
+                    .map(|value| Datum::new(value, parent, 0))
                     .filter(|value| seen.insert(value.clone()))
                     .collect(),
             )

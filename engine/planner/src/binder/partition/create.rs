@@ -3,7 +3,7 @@
 use super::super::expr::collation::nondeterministic;
 use super::super::scope::{ident, name_span};
 use super::super::{Binder, Bound};
-use crate::catalog::{ColumnId, IndexId, PartitionKey, PartitionStrategy, Partitioning, Relation, Table};
+use crate::catalog::{ColumnId, IndexId, KeyOrder, PartitionKey, PartitionStrategy, Partitioning, Relation, Table};
 use crate::parser::{BoundSpec, CreatePartitioned, PartitionStatement};
 use crate::plan::ddl::CreateTable;
 use crate::plan::partition::{NewBound, NewDatum, PartitionDdl};
@@ -11,6 +11,7 @@ use crate::plan::{Ddl, Expr};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, ObjectName, Spanned};
+use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
 /// Maximum columns of a partition key, as in PostgreSQL.
@@ -154,7 +155,7 @@ impl Binder<'_> {
             let message = format!("cannot partition using more than {MAX_KEYS} columns");
             return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
         }
-        let keys = trees.iter().map(|tree| self.partition_key(table, tree)).collect::<Result<_>>()?;
+        let keys = trees.iter().map(|tree| self.partition_key(table, strategy, tree)).collect::<Result<_>>()?;
         let partitioning = Partitioning::new(strategy, keys);
         if partitioning.columns().iter().any(|id| table.column(*id).is_some_and(|column| column.generated)) {
             return invalid("cannot use generated column in partition key");
@@ -162,16 +163,24 @@ impl Binder<'_> {
         Ok(partitioning)
     }
 
-    fn partition_key(&mut self, table: &Table, mut tree: &ast::Expr) -> Result<PartitionKey> {
+    fn partition_key(
+        &mut self,
+        table: &Table,
+        strategy: PartitionStrategy,
+        mut tree: &ast::Expr,
+    ) -> Result<PartitionKey> {
         while let ast::Expr::Nested(inner) = tree {
             tree = inner;
         }
+        let is_range = strategy == PartitionStrategy::Range;
         let key = if let ast::Expr::Identifier(name) = tree {
             let Some(place) = table.place_of_name(&ident(name)) else {
                 let message = format!("column \"{}\" named in partition key does not exist", ident(name));
                 return self.fail(SqlState::UNDEFINED_COLUMN, message, name.span);
             };
-            PartitionKey { column: table.columns[place].id, expression: None, ty: table.columns[place].ty.clone() }
+            let (column, ty) = (table.columns[place].id, table.columns[place].ty.clone());
+            let order = self.range_order(&Expr::column(place, ty.clone()), is_range, name.span)?;
+            PartitionKey { column, expression: None, ty, order }
         } else {
             let (sql, bound) = self.store_expr(Some(table), tree, "partition key expressions")?;
             let bound = self.decided(bound)?;
@@ -184,7 +193,17 @@ impl Binder<'_> {
             if self.compares_by_keys(&[&bound], tree.span())? {
                 return Err(self.at(nondeterministic("partition keys"), tree.span()));
             }
-            PartitionKey { column: ColumnId(0), expression: Some(sql), ty: bound.ty().clone() }
+            let order = self.range_order(&bound, is_range, tree.span())?;
+            match bound.as_collate() {
+                // A column in another order than its own stays a column, which a unique key can hold.
+                Some((own @ Expr::Column { slot, .. }, _))
+                    if self.range_order(own, is_range, tree.span())? != order =>
+                {
+                    let column = &table.columns[*slot];
+                    PartitionKey { column: column.id, expression: None, ty: column.ty.clone(), order }
+                }
+                _ => PartitionKey { column: ColumnId(0), expression: Some(sql), ty: bound.ty().clone(), order },
+            }
         };
         if key.ty.any_part(&|part| part.inexact_collation().is_some()) {
             return Err(self.at(nondeterministic("partition keys"), tree.span()));
@@ -195,6 +214,14 @@ impl Binder<'_> {
             return self.fail(SqlState::UNDEFINED_OBJECT, message, tree.span());
         }
         Ok(key)
+    }
+
+    /// Lists and hashes need only equality. Ranges of `citext` and of arrays go by bytes.
+    fn range_order(&self, key: &Expr, is_range: bool, span: Span) -> Result<Option<KeyOrder>> {
+        if !is_range || !key.ty().is_string() || key.ty().is_citext() {
+            return Ok(None);
+        }
+        Ok(self.language_of(&[key], span)?.map(KeyOrder::new))
     }
 
     fn new_bound(&mut self, parent: &Table, spec: &BoundSpec) -> Result<NewBound> {

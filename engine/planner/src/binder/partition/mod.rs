@@ -15,7 +15,7 @@ use super::dml::rules::Writes;
 use super::scope::ScopeTable;
 use super::{BindContext, Binder, Bound};
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{CatalogView, DatabaseId, IndexId, SearchPath, Stored, Table};
+use crate::catalog::{CatalogView, DatabaseId, IndexId, KeyOrder, SearchPath, Stored, Table};
 use crate::plan::logical::{Query, Rel};
 use crate::plan::partition::{Leaf, Route, Routing, Split, Splits};
 use crate::plan::rules::ViewCondition;
@@ -57,6 +57,11 @@ fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table, is_written: bo
     let partitioning = table.partitioning.clone().ok_or_else(broken)?;
     let mut keys = Vec::with_capacity(partitioning.keys.len());
     for key in &partitioning.keys {
+        if key.order.is_some_and(KeyOrder::is_stale) {
+            let message = format!("the bounds of \"{}\" have sort keys that this build cannot make", table.name);
+            let hint = "Detach its partitions, and attach them to a new table.";
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint(hint));
+        }
         keys.push(match &key.expression {
             None => Expr::column(over.place(over.same_column(table, key.column)).ok_or_else(broken)?, key.ty.clone()),
             Some(text) => {

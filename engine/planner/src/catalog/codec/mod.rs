@@ -4,6 +4,7 @@
 //!   descriptor   2   tagged fields (`fields`); each struct lists its tags beside its definition
 //!                1   positional (`format1`); written while the cluster has nodes that read nothing else
 //!   record       1   bincode of `Record`
+//!                2   bincode of a `RoleRecord` and the limits of each membership; only if one has limits
 //! ```
 
 pub mod fields;
@@ -12,7 +13,7 @@ pub(crate) mod version4;
 pub(crate) mod version5;
 
 use super::Descriptor;
-use super::role::{Ownership, RoleRecord};
+use super::role::{MembershipLimits, Ownership, RoleRecord};
 use bincode::config::{self, Configuration, Limit, LittleEndian, Varint};
 use bincode::{Decode, Encode};
 pub(crate) use fields::tagged;
@@ -24,6 +25,7 @@ use std::sync::Arc;
 
 const POSITIONAL: u8 = 1;
 const TAGGED: u8 = 2;
+const WITH_LIMITS: u8 = 2;
 
 /// Maximum bytes of a descriptor or record.
 const MAX_BYTES: usize = 16 << 20;
@@ -174,13 +176,31 @@ pub enum Record {
 impl Record {
     /// The stored bytes.
     pub fn to_bytes(&self) -> Result<Vec<u8>> {
+        if let Record::Role(record) = self {
+            let limits = Vec::from_iter(record.member_of.iter().map(|membership| membership.limits));
+            if limits.iter().any(|limits| *limits != MembershipLimits::default()) {
+                return stored(WITH_LIMITS, &encode(&(record, limits))?);
+            }
+        }
         stored(POSITIONAL, &encode(self)?)
     }
 
     /// Reads stored bytes; XX001 if they are none of ours.
     pub fn from_bytes(bytes: &[u8]) -> Result<Record> {
-        let record = bytes.strip_prefix(&[POSITIONAL]).and_then(|rest| decode(rest).ok());
-        record.ok_or_else(|| Error::new(SqlState::DATA_CORRUPTED, "a record of rights is damaged"))
+        let record = match bytes {
+            [POSITIONAL, rest @ ..] => decode(rest),
+            [WITH_LIMITS, rest @ ..] => decode(rest).and_then(Record::with_limits),
+            _ => Err(Unreadable),
+        };
+        record.map_err(|Unreadable| Error::new(SqlState::DATA_CORRUPTED, "a record of rights is damaged"))
+    }
+
+    fn with_limits((mut record, limits): (RoleRecord, Vec<MembershipLimits>)) -> Result<Record, Unreadable> {
+        if limits.len() != record.member_of.len() {
+            return Err(Unreadable);
+        }
+        record.member_of.iter_mut().zip(limits).for_each(|(membership, limits)| membership.limits = limits);
+        Ok(Record::Role(record))
     }
 }
 

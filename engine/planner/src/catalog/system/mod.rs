@@ -59,7 +59,7 @@ const ROLES: [(u32, &str); 13] = [
 
 /// The roles that every cluster has.
 pub fn roles() -> impl Iterator<Item = Role> {
-    let membership = |id| Membership { role: RoleId(id), admin: false, grantor: POSTGRES_ROLE };
+    let membership = |id| Membership::new(RoleId(id), POSTGRES_ROLE);
     ROLES.iter().map(move |(id, name)| {
         let member_of = if *name == "pg_monitor" { [3_374, 3_375, 3_377].map(membership).to_vec() } else { Vec::new() };
         let record = RoleRecord { member_of, ..RoleRecord::default() };

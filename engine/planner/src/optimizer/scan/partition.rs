@@ -124,5 +124,6 @@ fn direction(split: &Split, columns: &[Col], order: &Order) -> Option<bool> {
         return None;
     };
     let is_ranges = split.partitioning.strategy == PartitionStrategy::Range && split.partitioning.follows_comparisons();
+    let is_ranges = is_ranges && split.partitioning.keys[0].order.is_none();
     (is_ranges && split.partitioning.default_partition().is_none() && columns[*slot].id == first).then_some(descending)
 }

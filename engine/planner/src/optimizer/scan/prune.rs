@@ -5,6 +5,8 @@
 //!   key = $1, IN ('a', 'b')          'a' = $1 OR 'b' = $1
 //!   key = $1, MODULUS 4 REMAINDER 1  partition_remainder(4, $1) = 1
 //! ```
+//! Under a collation, both sides of a gate are sort keys, and a comparison of the key's bytes counts only if it is `=`.
+//!
 //! Invariant: a gate is true for every partition that can hold a row which meets the conditions.
 
 use crate::catalog::{Datum, PartitionBound};
@@ -14,7 +16,7 @@ use crate::plan::partition::Split;
 use crate::plan::{CompareOp, Expr};
 use quorate_function::partition::REMAINDER;
 use quorate_types::error::Result;
-use quorate_types::{CastKind, Type, Value};
+use quorate_types::{CastKind, Collation, Type, Value};
 use std::collections::BTreeSet;
 
 const CONSTANTS: Constants<'static> = Constants::Given(&[]);
@@ -42,6 +44,8 @@ pub(super) struct Pruner<'s> {
 /// Reads conditions over the columns of a table.
 struct Reader {
     keys: Vec<Expr>,
+    /// The collation of the first key, if its ranges have one. No gate of a range reads a later key.
+    collation: Option<Collation>,
     own: BTreeSet<ColId>,
 }
 
@@ -65,9 +69,27 @@ impl Reader {
     }
 
     fn compare(&self, side: &Expr, op: CompareOp, value: &Expr, is_array: bool) -> Option<Test> {
-        let key = self.key(side)?;
-        let is_fixed = columns_of(value).is_disjoint(&self.own) && !value.is_volatile();
-        is_fixed.then(|| Test::Compare { key, op, value: value.clone(), is_array })
+        let (key, value) = match self.collation {
+            None => (self.key(side)?, value.clone()),
+            Some(collation) => (0, self.sort_key_for(side, op, value, collation)?),
+        };
+        let is_fixed = columns_of(&value).is_disjoint(&self.own) && !value.is_volatile();
+        is_fixed.then_some(Test::Compare { key, op, value, is_array })
+    }
+
+    /// The sort key with which that of the first key is compared.
+    fn sort_key_for(&self, side: &Expr, op: CompareOp, value: &Expr, collation: Collation) -> Option<Expr> {
+        let is_key = |expr: &Expr| self.key(expr) == Some(0);
+        match (side, comparable(value, CONSTANTS).as_literal()) {
+            (Expr::Call { args, .. }, _) if side.is_sort_key() => {
+                (is_key(&args[0]) && args[1].as_literal() == Some(&collation.to_value())).then(|| value.clone())
+            }
+            _ if op != CompareOp::Eq || !is_key(side) || !value.ty().is_collatable() => None,
+            (_, Some(text @ (Value::Text(_) | Value::Bpchar(_)))) => {
+                Some(Expr::literal(collation.key(text), Type::Bytea))
+            }
+            _ => Some(value.clone().sort_key(collation)),
+        }
     }
 
     /// The position in the key of an expression, which may be inside a cast that keeps values distinct and in order.
@@ -94,8 +116,8 @@ impl<'s> Pruner<'s> {
             renumber(&mut key, &|place| columns[place].id);
             comparable(&key, CONSTANTS)
         };
-        let reader =
-            Reader { keys: split.keys.iter().map(key).collect(), own: columns.iter().map(|col| col.id).collect() };
+        let (keys, own) = (split.keys.iter().map(key).collect(), columns.iter().map(|col| col.id).collect());
+        let reader = Reader { keys, collation: split.partitioning.keys[0].collation(), own };
         Pruner { split, tests: conjuncts.iter().filter_map(|conjunct| reader.test(conjunct)).collect() }
     }
 
@@ -134,7 +156,7 @@ impl<'s> Pruner<'s> {
                 joined(tests.iter().map(|it| self.of_test(it, bound)).collect::<Result<_>>()?, true)
             }
             (Test::IsNull, PartitionBound::List(values)) => {
-                Expr::bool(values.contains(&Datum::new(&Value::Null, &self.split.partitioning)))
+                Expr::bool(values.contains(&Datum::new(&Value::Null, &self.split.partitioning, 0)))
             }
             (Test::IsNull, PartitionBound::Range(..)) => Expr::bool(false),
             (Test::Compare { op, value, is_array, .. }, PartitionBound::List(values)) => {
@@ -171,11 +193,12 @@ impl<'s> Pruner<'s> {
 
     /// Compares a bound's value, substituted for the key's first column. MINVALUE and MAXVALUE exclude nothing.
     fn compared(&self, datum: &Datum, op: CompareOp, value: &Expr, is_array: bool) -> Result<Expr> {
-        let ty = &self.split.partitioning.keys[0].ty;
-        let own = match datum.value(ty)? {
-            None => return Ok(Expr::bool(true)),
-            Some(Value::Null) => return Ok(Expr::bool(false)),
-            Some(own) => Expr::literal(own, ty.clone()),
+        let key = &self.split.partitioning.keys[0];
+        let own = match (datum.value(&key.ty)?, key.collation()) {
+            (None, _) => return Ok(Expr::bool(true)),
+            (Some(Value::Null), _) => return Ok(Expr::bool(false)),
+            (Some(own), Some(collation)) => Expr::literal(collation.key(&own), Type::Bytea),
+            (Some(own), None) => Expr::literal(own, key.ty.clone()),
         };
         let wanted = if is_array { value.ty().element().unwrap_or(own.ty()) } else { value.ty() }.without_modifiers();
         let own = match own.ty().same_base(&wanted) {
