@@ -6,6 +6,7 @@
 
 use crate::StartId;
 use crate::api::{Read, Request};
+use crate::mvcc::piece;
 use parking_lot::Mutex;
 use quorate_storage::{RangeId, Span};
 use std::collections::BTreeMap;
@@ -82,7 +83,7 @@ fn keys_of(request: &Request) -> Vec<&[u8]> {
         Request::Reduce { span, .. } => bounds(span).into(),
         other => {
             let writes = other.prepare().map_or(&[][..], |prepare| &prepare.writes);
-            writes.first().into_iter().chain(writes.last()).map(|write| write.key.as_slice()).collect()
+            writes.first().into_iter().chain(writes.last()).map(|write| piece::neighbour(&write.key)).collect()
         }
     }
 }

@@ -69,6 +69,7 @@ pub(crate) fn sampled(serial: u64, request: &Request) -> Option<Touch> {
             (&writes[any(writes.len())?].key, true)
         }
     };
+    let key = crate::mvcc::piece::neighbour(key);
     Some(Touch { key: key[..key.len().min(KEY_BYTES)].to_vec(), is_write })
 }
 

@@ -3,12 +3,15 @@
 //! A client creates it while the others write. Whatever a reader of the copy sees must consist of whole transactions,
 //! each applied once: the rows of `entry` have no key, so a repeated one would stay. It must never stop, and in the end
 //! both sides must be equal.
+//!
+//! Only the inserts of `outbox` are published. A transaction posts three events there under falling keys, deletes some again,
+//! and leaves a receipt. The copy must get just these three for each receipt, in their order.
 
 use super::{Client, Workload, split_at};
 use parking_lot::Mutex;
 use quorate_bench::target::{Connection, Isolation, Target, TargetError};
 use rand::RngExt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 const ACCOUNTS: i64 = 12;
@@ -25,8 +28,10 @@ const SCHEMA: &str = "
     CREATE TABLE item (id BIGINT, shelf INT, label TEXT, PRIMARY KEY (id, shelf)) PARTITION BY LIST (shelf);
     CREATE TABLE item_0 PARTITION OF item FOR VALUES IN (0);
     CREATE TABLE item_1 PARTITION OF item FOR VALUES IN (1);
-    CREATE TABLE draft (n BIGINT)";
-const TABLES: [&str; 4] = ["account", "entry", "item", "draft"];
+    CREATE TABLE draft (n BIGINT);
+    CREATE TABLE outbox (post BIGINT, event INT, PRIMARY KEY (post, event));
+    CREATE TABLE receipt (post BIGINT PRIMARY KEY)";
+const TABLES: [&str; 5] = ["account", "entry", "item", "draft", "receipt"];
 
 /// Counts that are 0 in any state of one table, which is empty until it is copied.
 const WITHIN_TABLES: &str = "SELECT (SELECT coalesce(sum(balance), 0)::bigint FROM account), \
@@ -34,6 +39,10 @@ const WITHIN_TABLES: &str = "SELECT (SELECT coalesce(sum(balance), 0)::bigint FR
 /// A count that is 0 once the stream has passed the snapshots of all tables.
 const BETWEEN_TABLES: &str =
     "SELECT count(*) FROM account WHERE balance <> (SELECT coalesce(sum(amount), 0) FROM entry WHERE account = id)";
+/// The posts whose events the copy has not got as they were written.
+const BROKEN_POSTS: &str = "SELECT post, coalesce(events, '') FROM receipt FULL JOIN \
+    (SELECT post, string_agg(event::text, '' ORDER BY arrival) AS events FROM outbox GROUP BY post) got USING (post) \
+    WHERE receipt.post IS NULL OR events IS DISTINCT FROM '321' LIMIT 1";
 const STATE: &str = "SELECT state, coalesce(error, ''), \
     coalesce(applied_lsn >= (SELECT max(copied_lsn) FROM quorate.subscription_tables), false)::int FROM quorate.subscriptions";
 
@@ -42,7 +51,24 @@ const STATE: &str = "SELECT state, coalesce(error, ''), \
 pub struct Subscription {
     /// Attempts to create it. One that fails may leave its slot, so each has another.
     attempts: AtomicU64,
+    /// Whether all tables are copied, so that each later post comes through the stream.
+    is_streaming: AtomicBool,
+    posts: AtomicU64,
     found: Mutex<Vec<String>>,
+}
+
+/// The statements of a post.
+fn post(client: &mut Client, post: u64) -> Vec<String> {
+    let kept = client.rng.random_range(0..4);
+    vec![
+        format!("INSERT INTO outbox VALUES ({post}, 3), ({post}, 2)"),
+        "SAVEPOINT attempt".to_owned(),
+        format!("INSERT INTO outbox VALUES ({post}, 9)"),
+        "ROLLBACK TO attempt".to_owned(),
+        format!("INSERT INTO receipt VALUES ({post})"),
+        format!("INSERT INTO outbox VALUES ({post}, 1)"),
+        format!("DELETE FROM outbox WHERE post = {post} AND event > {kept}"),
+    ]
 }
 
 /// Statements that belong together.
@@ -63,7 +89,10 @@ fn action(client: &mut Client) -> Vec<String> {
              INSERT INTO entry SELECT {from}, coalesce(sum(amount), 0) FROM old"
         )],
         // Two rows exchange a unique value.
-        8 | 9 => vec![
+        8 => vec![format!(
+            "UPDATE account a SET seat = b.seat FROM account b WHERE (a.id, b.id) IN (({from}, {to}), ({to}, {from}))"
+        )],
+        9 => vec![
             format!("UPDATE account SET seat = -1 - seat WHERE id IN ({from}, {to})"),
             format!(
                 "UPDATE account a SET seat = -1 - b.seat FROM account b WHERE a.seat < 0 AND b.seat < 0 AND a.id <> b.id"
@@ -88,7 +117,7 @@ impl Subscription {
         let Some(row) = copy.query(STATE).await?.pop() else {
             let slot = self.attempts.fetch_add(1, Ordering::Relaxed);
             let create =
-                format!("CREATE SUBSCRIPTION s CONNECTION '{SOURCE}' PUBLICATION p WITH (slot_name = s{slot})");
+                format!("CREATE SUBSCRIPTION s CONNECTION '{SOURCE}' PUBLICATION p, events WITH (slot_name = s{slot})");
             return copy.batch(&create).await.map(|()| false);
         };
         if row[0].text() == "stopped" {
@@ -101,6 +130,10 @@ impl Subscription {
                 self.note(format!("the copy has part of a transaction, or one twice: {counts:?} from {query}"));
             }
         }
+        if let Some(broken) = copy.query(BROKEN_POSTS).await?.pop() {
+            self.note(format!("the copy has the events '{}' of post {}", broken[1].text(), broken[0].int()));
+        }
+        self.is_streaming.fetch_or(has_passed, Ordering::Relaxed);
         Ok(has_passed)
     }
 
@@ -124,12 +157,15 @@ impl Workload for Subscription {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut source = target.connect(0).await?;
         source.batch(&format!("CREATE DATABASE {COPY}")).await?;
-        target.connect_to(0, COPY).await?.batch(SCHEMA).await?;
+        let numbered = format!("{SCHEMA}; ALTER TABLE outbox ADD arrival BIGSERIAL");
+        target.connect_to(0, COPY).await?.batch(&numbered).await?;
         source.batch(SCHEMA).await?;
         let fill = format!(
             "INSERT INTO account SELECT id, 0, id FROM generate_series(0, {ACCOUNTS} - 1) id;
              INSERT INTO item SELECT id, id % 2, 'first' FROM generate_series(0, {ITEMS}, 2) id;
-             CREATE PUBLICATION p FOR ALL TABLES"
+             CREATE PUBLICATION p FOR TABLE {};
+             CREATE PUBLICATION events FOR TABLE outbox WITH (publish = 'insert')",
+            TABLES.join(", ")
         );
         source.batch(&fill).await?;
         split_at(target, 0, "account", ACCOUNTS / 2).await;
@@ -144,8 +180,12 @@ impl Workload for Subscription {
             }
             return;
         }
+        let mut statements = action(client);
+        if self.is_streaming.load(Ordering::Relaxed) && client.rng.random_ratio(1, 3) {
+            statements.extend(post(client, self.posts.fetch_add(1, Ordering::Relaxed)));
+        }
         let mut done = client.begin(Isolation::Serializable).await;
-        for statement in action(client) {
+        for statement in statements {
             if done.is_ok() {
                 done = client.query(&statement).await.map(drop);
             }
@@ -155,11 +195,13 @@ impl Workload for Subscription {
 
     async fn split(&self, target: &dyn Target, node: usize, at: u64) {
         let database = if at.is_multiple_of(3) { "postgres" } else { COPY };
+        let (table, key) = match at % 6 {
+            0 => ("outbox", format!("{}, 2", self.posts.load(Ordering::Relaxed))),
+            _ => ("account", (at / 3 % ACCOUNTS as u64).to_string()),
+        };
         if let Ok(mut connection) = target.connect_to(node, database).await {
             // A split only serves as a fault here.
-            drop(
-                connection.batch(&format!("ALTER TABLE account SPLIT AT VALUES ({})", at / 3 % ACCOUNTS as u64)).await,
-            );
+            drop(connection.batch(&format!("ALTER TABLE {table} SPLIT AT VALUES ({key})")).await);
         }
     }
 

@@ -13,6 +13,7 @@
 //! | `retries.rs` | that a retried statement ends, and the default isolation level |
 //! | `nodes.rs` | that rights and sequences reach other nodes, and statements with few requests |
 //! | `large_values.rs` | which statements read, copy and conflict over large values |
+//! | `publications.rs` | the operations that a stream has, and the record behind them |
 //! | `subscriptions.rs` | a subscription's commit of unknown outcome |
 //! | `vectors.rs` | the worker and the searches of a vector index |
 //! | `vector_writers.rs` | the notes of its writers |
@@ -25,6 +26,7 @@ mod locked_rows;
 mod locks;
 mod migrations;
 mod nodes;
+mod publications;
 mod retries;
 mod rows;
 mod schema_changes;

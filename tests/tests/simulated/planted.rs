@@ -3,7 +3,7 @@
 use super::beside_a_commit_that_never_is;
 use quorate::{Database, Transaction};
 use quorate_storage::mutation::plant;
-use quorate_tests::simulation::{Finder, Pin, Plan, World, mutations};
+use quorate_tests::simulation::{Finder, Pin, Plan, World, mutations, run};
 use std::ops::Range;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
@@ -38,6 +38,13 @@ fn further_planted_bugs_are_found_first_half() {
 #[ignore = "slow: .ci/run runs it"]
 fn further_planted_bugs_are_found_second_half() {
     check_seeds(10..20);
+}
+
+#[test]
+fn the_workload_notices_operations_that_are_lost() {
+    let violations = |mutation| run(&Plan { mutation, ..Plan::of(1, "subscription", 3, 120, &[]) }).unwrap().violations;
+    assert_eq!(violations(""), Vec::<String>::new());
+    assert!(violations("record-dropped").iter().any(|found| found.contains("the copy has the events")));
 }
 
 /// Plays a scene on three nodes through the first, which leads all ranges.

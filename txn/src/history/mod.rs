@@ -13,7 +13,8 @@
 //! | `holds.rs` | named IDs from which history is kept, and the horizon |
 //! | `upkeep.rs` | raises the horizon; discards spans below it |
 //!
-//! Writers write nothing extra for any of it: the changes are the versions that MVCC keeps anyway. All of it needs
+//! The changes are the versions that MVCC keeps anyway, and on request the [records](crate::Transaction::record) that some
+//! transactions commit with them. All of it needs
 //! [`Feature::Changes`](quorate_storage::Feature::Changes), except the horizon, which is an ordinary row.
 //!
 //! Invariant: an interval that was read stays as it was read: no later commit lands inside it.

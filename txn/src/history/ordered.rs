@@ -20,6 +20,7 @@ pub struct OrderedChanges {
     /// The part that no pass has covered.
     rest: Interval,
     most_bytes: usize,
+    has_records: bool,
     /// Whole transactions of the last pass, each with its bytes.
     gathered: BTreeMap<TxnId, (Vec<KeyChange>, usize)>,
     /// The large transaction that follows them.
@@ -33,7 +34,13 @@ impl OrderedChanges {
 
     /// Creates the reader with a custom limit on the bytes kept in memory.
     pub fn within(interval: Interval, most_bytes: usize) -> OrderedChanges {
-        OrderedChanges { rest: interval, most_bytes, gathered: BTreeMap::new(), large: None }
+        OrderedChanges { rest: interval, most_bytes, has_records: false, gathered: BTreeMap::new(), large: None }
+    }
+
+    /// See [`ChangeScan::with_records`].
+    #[must_use]
+    pub fn with_records(self, has_records: bool) -> OrderedChanges {
+        OrderedChanges { has_records, ..self }
     }
 
     /// The next changes, at least one; `None` at the end. A large transaction may go on in the next page. A call that is dropped
@@ -68,7 +75,7 @@ impl OrderedChanges {
     }
 
     async fn pass(&mut self, client: &Client) -> Result<()> {
-        let mut scan = ChangeScan::new(self.rest.clone());
+        let mut scan = ChangeScan::new(self.rest.clone()).with_records(self.has_records);
         let mut gathered: BTreeMap<TxnId, (Vec<KeyChange>, usize)> = BTreeMap::new();
         let (mut upto, mut bytes, mut is_large) = (self.rest.upto, 0, false);
         while upto > self.rest.after
@@ -90,7 +97,8 @@ impl OrderedChanges {
         (self.gathered, self.rest.after) = (gathered, upto);
         if is_large {
             let id = TxnId(upto.0 + 1);
-            self.large = Some(ChangeScan::new(Interval { upto: id, ..self.rest.clone() }));
+            let large = ChangeScan::new(Interval { upto: id, ..self.rest.clone() });
+            self.large = Some(large.with_records(self.has_records));
             self.rest.after = id;
         }
         Ok(())

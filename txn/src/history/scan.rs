@@ -4,6 +4,7 @@
 
 use crate::api::{ChangedVersion, ChangesResume, ReadChanges, Reply, Request, TxnMeta};
 use crate::error::{Error, Result};
+use crate::mvcc::piece;
 use crate::router::{Answer, Route};
 use crate::transaction::{fitting, lacking_bytes};
 use crate::{Attempt, Client, StartId, TxnId};
@@ -61,6 +62,7 @@ pub struct ChangeScan {
     after: TxnId,
     upto: TxnId,
     old_values: bool,
+    has_records: bool,
     /// Set once `upto` is known to be handed out.
     meta: Option<TxnMeta>,
     /// In the order of the keys.
@@ -79,7 +81,13 @@ impl ChangeScan {
         let Interval { spans, after, upto, old_values } = interval;
         let spans = sorted(spans);
         let parts = (after < upto && !spans.is_empty()).then_some(Part::Unread(spans, upto));
-        ChangeScan { after, upto, old_values, meta: None, parts: parts.into_iter().collect() }
+        ChangeScan { after, upto, old_values, has_records: false, meta: None, parts: parts.into_iter().collect() }
+    }
+
+    /// Whether the pieces of records are among the changes; see [`KeyChange::entries`].
+    #[must_use]
+    pub fn with_records(self, has_records: bool) -> ChangeScan {
+        ChangeScan { has_records, ..self }
     }
 
     /// Leaves out the versions above `upto` from the further pages.
@@ -108,7 +116,8 @@ impl ChangeScan {
                 None => return Ok(None),
                 Some(Part::Unread(..)) => self.fetch(client).await?,
                 Some(Part::Read(versions)) => {
-                    let page = take_page(client, versions, self.after).await?;
+                    let mut page = take_page(client, versions, self.after).await?;
+                    page.retain(|change| self.has_records || change.entries().is_none());
                     if versions.is_empty() {
                         self.parts.pop_front();
                     }
@@ -166,6 +175,11 @@ impl ChangeScan {
 impl KeyChange {
     fn of(ChangedVersion { key, id, value, old }: ChangedVersion) -> KeyChange {
         KeyChange { key: key.into(), id, value: value.map(Bytes::from), old: old.map(Bytes::from) }
+    }
+
+    /// The joined [entries](crate::transaction::RecordEntry), if this is a piece of its transaction's record.
+    pub fn entries(&self) -> Option<&[u8]> {
+        self.value.as_deref()?.strip_prefix(piece::MARK)
     }
 
     /// Approximate bytes in memory.

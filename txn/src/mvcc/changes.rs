@@ -9,9 +9,9 @@
 //! The search has two steps. The first lists the keys that may have changed: from the leader's recent writes, or from
 //! the part of Data that the engine cannot rule out, plus the intents that stand for versions. The second reads each
 //! key's versions from one view of Lock, Data and History. So the first step may list too many keys, but must miss
-//! none.
+//! none. A [piece] comes in place of the tombstone that has its ID.
 
-use super::{Unresolved, Version, version};
+use super::{Unresolved, Version, piece, version};
 use crate::TxnId;
 use crate::api::{Blob, ChangedVersion, ChangesResume};
 use bytes::Bytes;
@@ -140,7 +140,11 @@ impl<'a> ChangePage<'a> {
                 return Ok(Some(id));
             }
             next = versions.next().transpose()?;
+            if next.as_ref().is_some_and(|piece| piece.id == id) {
+                continue;
+            }
             let old = next.as_ref().filter(|_| self.old_values).and_then(|version| version.value.as_deref());
+            let old = old.filter(|old| !piece::is_piece(old));
             let bytes = ENTRY_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len) + old.map_or(0, <[u8]>::len);
             self.page_room = self.page_room.saturating_sub(bytes);
             self.found.push(ChangedVersion {
@@ -206,5 +210,5 @@ impl<'a> History<'a> {
 }
 
 fn older(engine_key: &[u8], stored: &Bytes) -> Result<Version, Error> {
-    Ok(Version { id: version::history_id(engine_key)?, value: version::decode_history(stored)? })
+    Ok(Version { id: version::history_id(engine_key)?, value: version::decode_change(stored)? })
 }

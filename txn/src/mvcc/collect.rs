@@ -79,7 +79,7 @@ impl Sweep {
                 self.keep_one(&mut garbage);
                 return Ok(Some(garbage));
             }
-            if self.is_garbage(engine, id)? {
+            if self.is_garbage(engine, id, version::holds_piece(&stored))? {
                 garbage.history.push(engine_key.to_vec());
                 self.free_values(engine, &version::decode_history(&stored)?.unwrap_or_default(), &mut garbage)?;
             }
@@ -90,7 +90,7 @@ impl Sweep {
     }
 
     /// Whether the current key's version at `id` is garbage. Advances the walk to the next older version.
-    fn is_garbage(&mut self, engine: &dyn Engine, id: TxnId) -> Result<bool, Error> {
+    fn is_garbage(&mut self, engine: &dyn Engine, id: TxnId, is_piece: bool) -> Result<bool, Error> {
         let Some(at) = &mut self.at else { return Ok(false) };
         if at.newer.is_none() && id < self.floor {
             let newest = super::newest(engine, &user_key(&at.prefix)?)?;
@@ -99,8 +99,8 @@ impl Sweep {
             at.tombstone = at.tombstone.filter(|id| *id <= self.floor);
         }
         let newer = at.newer.replace(id);
-        // An undo may have made this very version the newest again since the walk began.
-        Ok(newer.is_some_and(|newer| id < newer && newer <= self.floor))
+        // An undo may have made this very version the newest again since the walk began. A piece has the ID of its tombstone.
+        Ok(newer.is_some_and(|newer| (id < newer || is_piece) && newer <= self.floor))
     }
 
     /// Lists the large values of a garbage version to which no newer one refers.

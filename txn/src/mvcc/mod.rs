@@ -16,13 +16,15 @@
 //!
 //! Old versions, and tombstones that are the newest version for long, are garbage once no transaction may read so far back.
 //! Until then they can also be read as changes (`changes.rs`). A scan tells the engine which tombstones it needs, and the
-//! engine seeks over long runs of the others ([`quorate_storage::Engine::scan_live`]).
+//! engine seeks over long runs of the others ([`quorate_storage::Engine::scan_live`]). The pieces of a transaction's record are
+//! versions that only the read of changes shows (`piece.rs`).
 //!
 //! Invariant: a key that ever had a version has one in Data (a tombstone after a delete, until that is garbage).
-//! Invariant: Data holds the greatest ID of a key; History holds the others.
+//! Invariant: Data holds the greatest ID of a key; History holds the others, and all pieces.
 
 mod changes;
 mod collect;
+pub mod piece;
 mod read;
 mod unresolved;
 mod version;

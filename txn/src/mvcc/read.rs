@@ -1,5 +1,6 @@
 //! Reading versions from an engine.
 
+use super::piece;
 use super::unresolved::Unresolved;
 use super::version::{self, Version};
 use crate::TxnId;
@@ -215,7 +216,9 @@ impl<'a> Versions<'a> {
             return Ok(false);
         };
         let before = self.as_of(key, top.clone(), from)?.and_then(|version| version.value);
-        Ok(!same(before.as_deref(), after.value.as_deref()))
+        // A read of some columns may survive the change of a row, and then must survive the piece beside it.
+        let is_piece = before.is_none() && after.value.is_none() && piece::has_key_form(key);
+        Ok(!is_piece && !same(before.as_deref(), after.value.as_deref()))
     }
 
     /// The newest version of `key`: the intent is looked for first, see [`super::unresolved`].
@@ -289,6 +292,11 @@ impl Top {
     /// Picks the newest version, given the one that an intent stands for and the one in Data.
     fn of(intent: Option<Version>, stored: Option<Version>) -> Option<Top> {
         match (intent, stored) {
+            (Some(Version { id, value: Some(value) }), stored) if piece::is_piece(&value) => {
+                let id = stored.map_or(id, |stored| stored.id.max(id));
+                // Whatever lies below is a tombstone too.
+                Some(Top { newest: Version { id, value: None }, below: None })
+            }
             (Some(newest), Some(below)) if newest.id > below.id => Some(Top { newest, below: Some(below) }),
             // Deleting a key that never existed creates no version.
             (Some(newest), None) if newest.value.is_some() => Some(Top { newest, below: None }),

@@ -8,6 +8,7 @@
 //! The ID comes first so that a guard can compare it without the value, and move the rest to History when the next version
 //! replaces it ([`quorate_storage::Expect::Moves`]).
 
+use super::piece;
 use crate::TxnId;
 use bytes::{Buf, Bytes};
 use quorate_storage::sorted::BlockBuilder;
@@ -80,9 +81,24 @@ pub fn newest_id(stored: &[u8]) -> Result<TxnId, Error> {
     Ok(TxnId(u64::from_be_bytes(*id)))
 }
 
-/// The value of a History entry; `None`: a tombstone.
+/// The value of a History entry; `None`: a tombstone, or a [piece].
 pub fn decode_history(stored: &Bytes) -> Result<Option<Bytes>, Error> {
+    Ok(decode_change(stored)?.filter(|value| !piece::is_piece(value)))
+}
+
+/// Like [`decode_history`], but a piece has its value.
+pub(super) fn decode_change(stored: &Bytes) -> Result<Option<Bytes>, Error> {
     decode_kind(stored.clone(), 0)
+}
+
+/// The History entry of a value.
+pub(super) fn encode_history(value: &[u8]) -> Vec<u8> {
+    [&[VALUE], value].concat()
+}
+
+/// Whether a History entry is a piece.
+pub(super) fn holds_piece(stored: &[u8]) -> bool {
+    stored.strip_prefix(&[VALUE]).is_some_and(piece::is_piece)
 }
 
 /// The key of an older version in [`quorate_storage::Keyspace::History`].

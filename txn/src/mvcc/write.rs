@@ -1,6 +1,6 @@
 //! The writes of a commit: new versions in place, with guards on the replaced ones that move them to History.
 
-use super::version;
+use super::{piece, version};
 use crate::TxnId;
 use bytes::Bytes;
 use quorate_storage::engine::{EngineView, SortedLookup};
@@ -93,6 +93,9 @@ impl EntryBatch {
         mut value: Option<&[u8]>,
         stored: Option<&Bytes>,
     ) -> Result<(), Error> {
+        if let Some(piece) = value.filter(|value| piece::is_piece(value)) {
+            return self.piece(key, id, piece, stored);
+        }
         if let Some(envelope) = value.and_then(Envelope::parse) {
             for (reference, large) in envelope.attached() {
                 self.put(Keyspace::Values, reference.key(&key), large.to_vec());
@@ -106,13 +109,26 @@ impl EntryBatch {
             }
             return Ok(());
         };
-        let old = version::newest_id(stored)?;
-        if old >= id {
-            return Err(Error::Damaged(format!("commit at {id} below a version at {old}")));
-        }
+        let old = replaced_id(stored, id)?;
         let (prefix, moved) = (old.0.to_be_bytes().to_vec(), version::history_key(&key, old));
         self.guard(Keyspace::Data, key.clone(), Expect::Moves { prefix, keyspace: Keyspace::History, key: moved });
         self.put(Keyspace::Data, key, version::encode_newest(id, value));
         Ok(())
     }
+
+    /// Writes a piece with its tombstone. The tombstone that it replaces is not moved: History has a piece under that ID.
+    fn piece(&mut self, key: Vec<u8>, id: TxnId, piece: &[u8], stored: Option<&Bytes>) -> Result<(), Error> {
+        let old = stored.map(|stored| replaced_id(stored, id)).transpose()?;
+        let expect = old.map_or(Expect::Absent, |old| Expect::StartsWith(old.0.to_be_bytes().to_vec()));
+        self.guard(Keyspace::Data, key.clone(), expect);
+        self.put(Keyspace::History, version::history_key(&key, id), version::encode_history(piece));
+        self.put(Keyspace::Data, key, version::encode_newest(id, None));
+        Ok(())
+    }
+}
+
+/// The ID of the Data value that a commit at `id` replaces.
+fn replaced_id(stored: &[u8], id: TxnId) -> Result<TxnId, Error> {
+    let old = version::newest_id(stored)?;
+    if old < id { Ok(old) } else { Err(Error::Damaged(format!("commit at {id} below a version at {old}"))) }
 }

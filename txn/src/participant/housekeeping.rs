@@ -11,6 +11,7 @@ use crate::api::{RecordKey, RegisterState};
 use crate::deadlock::Wait;
 use crate::inspect::{InDoubt, Inspection, Locked, MOST};
 use crate::lock::Holder;
+use crate::mvcc::piece;
 use crate::timing::{PENDING_SILENCE, PREPARED_SILENCE, PROPOSED_SILENCE};
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
@@ -88,7 +89,7 @@ impl Participant {
         let undecided = || state.intents.holders().filter(|holder| !holder.state.is_decided());
         let intents = undecided().flat_map(|holder| {
             let lock = |key: &[u8]| (key.to_vec(), None, holder.record.attempt, true);
-            holder.keys.iter().map(lock)
+            holder.keys.iter().filter(|key| !piece::has_key_form(key)).map(lock)
         });
         let volatile =
             state.locks.list().map(|(key, mode, attempt, granted)| (key.to_vec(), Some(mode), attempt, granted));

@@ -365,8 +365,8 @@ fn register_message(request: Request) -> Option<(RecordKey, Message)> {
 
 /// Whether keys have a length that engines accept, spans are not inverted, and writes ascend without duplicates.
 fn is_well_formed(request: &Request) -> bool {
-    // The end of a span may be a key plus one byte.
-    let fits = |key: &[u8]| key.len() <= MAX_KEY_BYTES + 1;
+    // The end of a span may be the key of a piece plus one byte.
+    let fits = |key: &[u8]| key.len() <= MAX_KEY_BYTES + mvcc::piece::SUFFIX_BYTES + 1;
     let span_ok = |span: &Span| span.start <= span.end && fits(&span.start) && fits(&span.end);
     let spans_ok = |reads: &[ReadSpan]| reads.iter().all(|read| span_ok(&read.span));
     match request {

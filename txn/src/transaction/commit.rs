@@ -22,10 +22,12 @@ use super::path::{Load, Past, Way, choose};
 use crate::api::{Holding, Prepare, RecordKey, Reply, Request, TxnMeta};
 use crate::coordinator::{Abort, Decision, Patience, Refused, unexpected};
 use crate::error::{Error, Result, RetryReason};
+use crate::mvcc::piece;
 use crate::oracle::CommitIds;
 use crate::router::{Answer, Route};
 use crate::trace::{CommitPath, Event, Phase, Reason, Recorder};
 use crate::{ReadSpan, TxnId};
+use bytes::Bytes;
 use futures::future::join;
 use quorate_net::Backoff;
 use quorate_net::runtime::boxed;
@@ -64,6 +66,9 @@ impl Transaction {
     pub async fn commit(&mut self) -> Result<Committed> {
         self.check_open()?;
         self.make_room().await?;
+        if self.has_record() {
+            self.seal_record().await?;
+        }
         let recorder = self.has_writes().then(|| Recorder::new(self.client.router().runtime()));
         let locked = if self.has_postponed() { self.take_unwritten().await } else { Ok(()) };
         let locked = locked.and(self.check_owed_locks());
@@ -180,7 +185,8 @@ impl Transaction {
     pub(super) fn observe_attempt(&mut self) -> Result<()> {
         if let Some(watch) = &mut self.watch {
             let writes = self.overlay.iter(&Span::all(), false);
-            let writes = writes.map(|write| write.map(|(key, write)| (key.to_vec(), write.value)));
+            let shown = |value: Option<Bytes>| value.filter(|value| !piece::is_piece(value));
+            let writes = writes.map(|write| write.map(|(key, write)| (key.to_vec(), shown(write.value))));
             watch.commits(self.attempt, writes.collect::<Result<_>>()?);
         }
         Ok(())

@@ -12,10 +12,12 @@ use super::options::Isolation;
 use super::overlay::WriteRef;
 use super::path::PROPOSAL_BYTES;
 use super::read::check_key;
+use super::recording::PIECE_BYTES;
 use super::reserver::Reserver;
 use crate::api::{Base, Holding, Prepare, TxnMeta, Write};
 use crate::error::{Error, Result};
 use crate::lock::{Reservation, is_of_table};
+use crate::mvcc::piece;
 use crate::router::Route;
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::range::MAX_COMMAND_BYTES;
@@ -228,7 +230,9 @@ impl Transaction {
 fn checked_size(WriteRef { key, value, .. }: WriteRef<'_>) -> Result<usize> {
     check_key(key)?;
     let (size, limit) = (key.len() + value.map_or(0, <[u8]>::len), MOST_WRITE_BYTES);
-    if size > limit { Err(Error::TooLarge { what: "a key with its value", size, limit }) } else { Ok(size) }
+    // A piece may hold a value of that size.
+    let fits = size <= limit || size <= limit + PIECE_BYTES && value.is_some_and(piece::is_piece);
+    if fits { Ok(size) } else { Err(Error::TooLarge { what: "a key with its value", size, limit }) }
 }
 
 fn check_width(parts: &[Part]) -> Result<()> {

@@ -89,6 +89,7 @@ impl Transaction {
         self.fix_start_to_end().await?;
         self.take_postponed().await?;
         self.make_room().await?;
+        self.seal_record().await?;
         let result = match self.confirm().await {
             Ok(()) => self.detach_writes(name, about).await,
             Err(error) => Err(error),

@@ -110,6 +110,8 @@ pub struct Transaction {
     pub(super) locked: BTreeMap<RangeId, Locked>,
     /// Ascending; see [`Transaction::mark_private`].
     pub(super) private: Vec<Span>,
+    /// Those of its record, ascending.
+    pub(super) subjects: Vec<u32>,
     /// Whether the cluster had [`Feature::LargeWrites`] when it began: all steps of a commit must agree on that.
     pub(super) large_writes: bool,
     progress: OnceLock<Arc<Progress>>,
@@ -184,6 +186,7 @@ impl Transaction {
             has_read: false,
             locked: BTreeMap::new(),
             private: Vec::new(),
+            subjects: Vec::new(),
             progress: OnceLock::new(),
             lock_requests: 0,
             lock_releases: 0,

@@ -19,6 +19,7 @@ use crate::commit::is_wide;
 use crate::coordinator::{Abort, Filler, Plan, Shape, unexpected};
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::Reservation;
+use crate::mvcc::piece;
 use crate::router::{Answer, Route};
 use crate::trace::{Phase, Recorder};
 use crate::{ReadSpan, TxnId, mvcc};
@@ -26,7 +27,7 @@ use async_trait::async_trait;
 use futures::future::{TryFutureExt, join, try_join_all};
 use futures::stream::{FuturesUnordered, StreamExt};
 use quorate_storage::Span;
-use quorate_storage::keys::MAX_KEY_BYTES;
+use quorate_storage::keys::{END_PREFIX, MAX_KEY_BYTES};
 use quorate_storage::range::NewVersions;
 use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
 use std::sync::Arc;
@@ -97,6 +98,7 @@ impl Transaction {
     /// Whether the write of `key` needs no other checks than a reservation and its row get.
     pub(super) fn may_reserve(&self, key: &[u8]) -> bool {
         self.large_writes
+            && !(self.has_record() && piece::has_key_form(key))
             && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key)
             && self.base_for_lock(key).is_none()
     }
@@ -106,7 +108,9 @@ impl Transaction {
         let (router, sizes, mut keys) = (self.client.router(), self.overlay.spilled.sizes(), Vec::new());
         let has_many_locks =
             self.memory.locked_rows() > MOST_MOVED_LOCKS || self.memory.locked_bytes() > MOST_MOVED_KEY_BYTES;
-        let mut rest = if has_many_locks { &[] } else { sizes.as_slice() };
+        // The entries of the record lie beyond all ranges.
+        let in_ranges = sizes.partition_point(|(key, _)| key.first() < Some(&END_PREFIX));
+        let mut rest = if has_many_locks { &[] } else { &sizes[..in_ranges] };
         while let Some((first, _)) = rest.first() {
             let route = router.locate(first).await?;
             let (inside, behind) = rest.split_at(rest.partition_point(|(key, _)| route.descriptor.span.contains(key)));
@@ -378,7 +382,7 @@ fn split_keys<'a>(blocks: &[(&'a [u8], usize)], range_size: usize) -> Vec<&'a [u
     let (part, mut before, mut keys) = (total.div_ceil(pieces), 0, Vec::new());
     for (key, bytes) in blocks {
         if before >= part * (keys.len() + 1) {
-            keys.push(*key);
+            keys.push(piece::neighbour(key));
         }
         before += bytes;
     }

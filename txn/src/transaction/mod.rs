@@ -32,6 +32,8 @@
 //!
 //! A session may lock names beside rows (`named`); its transactions may begin at a given S, or move to a fresh one (`snapshot`).
 //!
+//! A commit may carry a record for the readers of changes (`recording`).
+//!
 //! `detach` stops after the votes and leaves the rest to any session that knows the name (`detached`).
 //!
 //! The writes, and at SERIALIZABLE all reads, are validated again at commit regardless of locks. Still, a lock excludes
@@ -70,6 +72,7 @@ mod progress;
 mod read;
 mod reads;
 mod recheck;
+mod recording;
 mod reduce;
 mod release;
 mod request;
@@ -99,6 +102,7 @@ pub use observer::{End, Observed, ObservedRead, Observer};
 pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan, TxnOptions};
 pub use progress::Progress;
 pub use recheck::SavedReads;
+pub use recording::RecordEntry;
 pub use reduce::{Reduced, ReducedScan};
 pub use scan_many::Requests;
 pub use snapshot::Unvalidated;

@@ -9,6 +9,7 @@ use super::request::Lock;
 use crate::Columns;
 use crate::api::{Blob, KeepLocks, LockWait, Read, ReadResult};
 use crate::error::{Error, Result};
+use crate::mvcc::piece;
 use bytes::Bytes;
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::{RangeId, Span};
@@ -349,7 +350,8 @@ pub(super) fn size_of_pairs(pairs: &[(Bytes, Bytes)]) -> usize {
 /// Refuses a key that no range stores.
 pub(super) fn check_key(key: &[u8]) -> Result<()> {
     let (size, limit) = (key.len(), MAX_KEY_BYTES);
-    if size > limit { Err(Error::TooLarge { what: "a key", size, limit }) } else { Ok(()) }
+    let fits = size <= limit || piece::neighbour(key).len() <= limit;
+    if fits { Ok(()) } else { Err(Error::TooLarge { what: "a key", size, limit }) }
 }
 
 /// Whether a read with this lock shows every row.

@@ -234,6 +234,7 @@ async fn add_column(
         writer
     };
     let mut rows = Rows::new(writer, &before);
+    let mut conversion = writer.begin_conversion([&before, &after], vec![table.columns[place].id]);
     while let Some(page) = rows.next(writer).await? {
         for mut row in page {
             let value = match (&mut numbers, fill) {
@@ -252,14 +253,19 @@ async fn add_column(
                 }
                 continue;
             }
+            let old = conversion.is_some().then(|| row.clone());
             row.insert(place, value);
             refuse_newer_values(writer.context.client, &table, std::iter::once(row.as_slice()))?;
+            if let Some((conversion, old)) = conversion.as_mut().zip(old) {
+                conversion.add(writer.context.txn, &writer.context.env.types, &old, &row).await?;
+            }
             let (key, value) = after.row_pair(&row);
             let value = crate::dml::detached(writer.context.client, &key, &value)?.unwrap_or(value);
             writer.context.txn.put(key, value);
             writer.context.txn.make_room().await?;
         }
     }
+    writer.finish_conversion(conversion, &after.table).await?;
     if let Some((state, sequence)) = numbers {
         writer.start_sequence(sequence.id, state).await?;
     }
@@ -334,7 +340,7 @@ pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &N
     }
     let mut table = before.as_ref().clone();
     table.primary = create::new_index(writer, index).await?;
-    publication::refuse_rewrite(writer, &before).await?;
+    publication::before_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
     let hidden = table.columns.iter().position(|column| column.hidden);
     if let Some(hidden) = hidden {
@@ -363,7 +369,7 @@ pub async fn drop_primary_key(writer: &mut Writer<'_, '_>, id: TableId) -> Resul
     let before = writer.table(id)?;
     let mut table = before.as_ref().clone();
     table.primary = create::add_rowid(writer, &mut table).await?;
-    publication::refuse_rewrite(writer, &before).await?;
+    publication::before_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
     build::rebuild(writer, &before, &table, |env, mut row| {
         row.push(Value::Int8(env.facts.sequences.rowid(&env.facts.runtime)));
@@ -420,10 +426,11 @@ async fn convert_rows(
     let place = |(column, value)| before.place(column).map(|place| (place, value));
     let values = convert.values.iter().filter_map(|(id, value)| place((*id, value)));
     let (generated, given): (Vec<(usize, &Expr)>, Vec<_>) = values.partition(|(at, _)| table.columns[*at].generated);
-    publication::refuse_rewrite(writer, &before).await?;
+    publication::before_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
     let (old, new) = (TableLayout::new(before.clone()), TableLayout::new(Arc::new(table.clone())));
     let (mut rows, mut bulk) = (Rows::new(writer, &old), BulkWriter::new(&new));
+    let mut conversion = writer.begin_conversion([&old, &new], convert.values.iter().map(|(id, _)| *id).collect());
     while let Some(page) = rows.next(writer).await? {
         let mut changes: Vec<(Row, Row)> = page.into_iter().map(|row| (row.clone(), row)).collect();
         // USING is the statement's own expression; generated columns and checks are the owner's.
@@ -439,6 +446,11 @@ async fn convert_rows(
         for link in &convert.referenced_by {
             check_parents(writer.context, link, &changes).await?;
         }
+        if let Some(conversion) = &mut conversion {
+            for (old, new) in &changes {
+                conversion.add(writer.context.txn, &writer.context.env.types, old, new).await?;
+            }
+        }
         let converted: Vec<Row> = changes.into_iter().map(|(_, new)| new).collect();
         for link in &convert.foreign_keys {
             check_children(writer.context, link, &converted).await?;
@@ -446,6 +458,7 @@ async fn convert_rows(
         build::write_rows(writer, &mut bulk, converted).await?;
     }
     bulk.finish(writer.context.client).await?;
+    writer.finish_conversion(conversion, &new.table).await?;
     writer.put_table(table).await
 }
 

@@ -8,7 +8,7 @@
 //! waited for.
 //!
 //! ```text
-//!   core         writer.rs (descriptors), apart.rs (steps in separate transactions)
+//!   core         writer.rs (descriptors), apart.rs (steps in separate transactions), record.rs (edits that publications need)
 //!   stored SQL   definition.rs, resolve.rs
 //!   tables       create.rs, alter.rs, constraint.rs, key_change.rs, truncate.rs, refresh.rs, temporary.rs, partition/
 //!   rows         build.rs, bulk.rs, online.rs, closing.rs, lull.rs
@@ -46,6 +46,7 @@ pub mod password;
 mod policy;
 mod publication;
 pub(crate) mod readmit;
+mod record;
 mod refresh;
 mod resolve;
 mod role;

@@ -55,9 +55,15 @@ pub fn refuse_listed(writer: &Writer<'_, '_>, table: &Table) -> Result<()> {
         .with_detail("Unlogged relations cannot be replicated."))
 }
 
-/// Fails for the rewrite of a table that this transaction has undropped, if a publication would send the new rows but no
-/// Truncate. Its consumers have kept the old rows, and the stream has no other way to remove them.
-pub async fn refuse_rewrite(writer: &mut Writer<'_, '_>, table: &Arc<Table>) -> Result<()> {
+/// Notes that a table is rewritten.
+///
+/// # Errors
+/// 0A000 below cluster version 6 if this transaction has undropped the table, and a publication would send the new rows but no
+/// Truncate. Its consumers have kept the old rows, and a commit without a record has no other way to remove them.
+pub async fn before_rewrite(writer: &mut Writer<'_, '_>, table: &Arc<Table>) -> Result<()> {
+    if writer.account_for(table) {
+        return Ok(());
+    }
     let view = writer.view.clone();
     let only_adds = |publication: &&Arc<Publication>| {
         let has = |operation| publication.operations.contains(&operation);

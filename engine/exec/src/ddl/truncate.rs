@@ -2,6 +2,7 @@
 
 use super::writer::Writer;
 use super::{build, object};
+use crate::dml::record::format::Truncation;
 use crate::eval::Notice;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Sequence, Table, TableId};
@@ -39,8 +40,10 @@ pub async fn truncate(
             ids.push(reference.child);
         }
     }
+    writer.record_truncation(Truncation { cascades: cascade, restarts_identity: restart_identity });
     for id in ids {
         writer.await_table(id).await?;
+        writer.account_for(&writer.table(id)?);
         let mut table = writer.table(id)?.as_ref().clone();
         build::renew_index_ids(writer, &mut table).await?;
         table.provenance.truncations += u64::from(table.partitioning.is_none());

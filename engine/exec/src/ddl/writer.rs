@@ -43,6 +43,7 @@ pub struct Writer<'w, 'a> {
     pub has_waited: bool,
     /// See [`super::closing::only_validates`].
     pub only_validates: bool,
+    pub(super) edits: super::record::Edits,
     changed: bool,
     /// The descriptors that this statement has locked and written.
     written: BTreeSet<u32>,
@@ -66,6 +67,7 @@ impl<'w, 'a> Writer<'w, 'a> {
             temporary: None,
             has_waited: false,
             only_validates: false,
+            edits: Default::default(),
             changed: false,
             used: BTreeSet::new(),
             written: BTreeSet::new(),
@@ -86,6 +88,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         for id in used.into_iter().filter(|_| !planted("new-user-unnoted")) {
             self.context.txn.put_any(store::users_key(id), Vec::new());
         }
+        self.record_end()?;
         Ok(self.changed.then_some(self.view))
     }
 
@@ -257,6 +260,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         if self.written.insert(id) {
             self.lock(id).await?;
         }
+        self.record_edit(id, Some(descriptor))?;
         self.context.txn.put(store::descriptor_key(id), bytes);
         self.mark_changed(id);
         Ok(())
@@ -428,6 +432,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         for (kind, parent, name) in store::names_of(&before) {
             self.context.txn.delete(store::name_key(kind, parent, &name));
         }
+        self.record_edit(id, None)?;
         self.context.txn.delete(store::descriptor_key(id));
         if self.view.ownership_at(id).is_some() || matches!(before, Descriptor::Role(_)) {
             self.context.txn.delete(store::record_key(id));

@@ -160,8 +160,15 @@ impl<'l> Exclusion<'l> {
         row::decode_row(stored, &self.fields, &mut values).map(|()| values)
     }
 
+    /// The group of a row that has its computed values, its extent there, and its keys; `None` if it can clash with no other.
+    pub(super) fn locate(&self, row: &[Value]) -> Option<(Vec<u8>, Extent, Row)> {
+        let entry = self.entry(row)?;
+        let extent = if self.has_intervals() { self.extent(&entry)? } else { Extent::WHOLE };
+        Some((entry.group, extent, entry.values))
+    }
+
     /// Whether two rows of one group exclude each other.
-    fn clash(&self, one: &Row, other: &Row) -> Result<bool> {
+    pub(super) fn clash(&self, one: &Row, other: &Row) -> Result<bool> {
         for (at, clash) in self.index.exclusion.iter().enumerate().filter(|_| self.index.is_inverted()) {
             let holds = match (&one[at], &other[at], clash) {
                 (Value::Null, ..) | (_, Value::Null, _) => false,

@@ -40,6 +40,7 @@ pub struct TableLayout {
     /// The number of values that its indexes compute from a row.
     computed: usize,
     pub(crate) leaves: crate::dml::partition::LeafLayouts,
+    pub(super) is_published: crate::dml::record::IsPublished,
 }
 
 impl TableLayout {
@@ -57,6 +58,7 @@ impl TableLayout {
             rowid: table.columns.iter().position(|column| column.hidden),
             loaded: None,
             leaves: Default::default(),
+            is_published: Default::default(),
             table,
         }
     }

@@ -13,7 +13,8 @@
 //! ```text
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs, replica/ (subscriptions)
 //!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs, notes.rs (vector indexes),
-//!                 large_values.rs, carried.rs (the large values that need not be read), copy_steps.rs
+//!                 large_values.rs, carried.rs (the large values that need not be read), copy_steps.rs,
+//!                 record/ (the operations on published tables)
 //!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages),
 //!                 presence.rs (waits for the writers of rows)
 //!   later work    events.rs, deferred.rs, trigger.rs
@@ -44,6 +45,7 @@ mod notes;
 mod partition;
 mod parts;
 mod presence;
+pub(super) mod record;
 mod replica;
 mod store;
 mod stored_rows;

@@ -3,7 +3,8 @@
 //! ```text
 //!   admit, row by row   route ─► BEFORE ROW or INSTEAD OF ─► route again ─► generated columns ─► policies ─► NOT NULL, CHECK
 //!                       ON CONFLICT (`conflict.rs`) leaves the row out, or admits an update in its place
-//!   flush, in batches   keys and rows (`store.rs`) ─► check options ─► transition tables ─► events, in the order of the rows
+//!   flush, in batches   the record, if the table is published ─► keys and rows (`store.rs`) ─► check options ─► transition
+//!                       tables ─► events, in the order of the rows
 //! ```
 //! A plain table has nothing to route, and a view nothing to store. Admitted rows are batched until code that may read
 //! them is about to run.
@@ -16,7 +17,7 @@ use super::events::Half;
 use super::large_values::refusal;
 use super::partition::{self, Routed};
 use super::store::Store;
-use super::{Row, TableLayout, cascade, trigger};
+use super::{Row, TableLayout, cascade, record, trigger};
 use crate::change::Change;
 use crate::eval::{Context, Env};
 use quorate_net::runtime::boxed;
@@ -224,6 +225,10 @@ impl<'r> TableWriter<'r> {
             boxed(|| self.store_routed(context, first)).await?;
         } else if self.layout.table.plain_view().is_none() {
             let (store, mut blamed) = (Store { layout: &self.layout, rules, leaf: None }, 0);
+            if record::is_recorded(context, store.layout) {
+                let (time, numbers) = (record::format::now(context.txn), Vec::from_iter(0..changes.len() as u64));
+                boxed(|| record::batch(context, store, time, changes, &numbers)).await?;
+            }
             if let Err(error) = store.write(context, changes, &mut blamed).await {
                 self.place = first + blamed;
                 return Err(error);
@@ -247,9 +252,16 @@ impl<'r> TableWriter<'r> {
     /// Writes the copies for partitions, one partition at a time. `first` is the position of the first of their
     /// changes.
     async fn store_routed(&mut self, context: &mut Context<'_>, first: usize) -> Result<()> {
+        let time = record::format::now(context.txn);
         for (leaf, mut changes, origins) in partition::batches(std::mem::take(&mut self.routed)) {
             let (store, queued, mut blamed) =
                 (partition::store(&self.layout, self.rules, leaf), context.env.events.len(), 0);
+            if record::is_recorded(context, store.layout) {
+                // A row that moves leaves before it arrives.
+                let number = |(origin, half): &(usize, Half)| 2 * *origin as u64 + u64::from(*half == Half::Arrives);
+                let numbers = Vec::from_iter(origins.iter().map(number));
+                boxed(|| record::batch(context, store, time, &changes, &numbers)).await?;
+            }
             if let Err(error) = store.write(context, &mut changes, &mut blamed).await {
                 self.place = origins[blamed].0;
                 return Err(error);

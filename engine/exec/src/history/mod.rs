@@ -5,7 +5,7 @@
 //! | file | what it does |
 //! |---|---|
 //! | `timeline.rs` | the tables as they were at each ID of an interval |
-//! | `stored.rs` | the changed rows of an interval, for `quorate.changes` and for logical replication |
+//! | `stored.rs` | the changed rows of an interval as they are stored |
 //! | `rows.rs`, `steps.rs`, `json.rs` | `quorate.changes` |
 //! | `cursors.rs` | named cursors, `quorate.holds`, waiting for changes |
 //! | `slots.rs`, `slot_calls.rs` | replication slots; their functions and their view |
@@ -32,7 +32,6 @@ pub(crate) use rows::ChangeRows;
 pub use slot_calls::SlotCall;
 pub(crate) use slot_calls::slot_rows;
 pub use space::{are_of_dropped_indexes, free_space};
-pub(crate) use stored::{StoredChanges, TableRows};
 pub use timeline::with_dropped;
 pub(crate) use timeline::{Timeline, lineage, needed_rights, object_of, own_rights};
 pub(crate) use undo::undo;

@@ -14,6 +14,7 @@
 use super::descriptors;
 use super::timeline::object_of;
 use crate::catalog::store::descriptor_key;
+use crate::dml::record::format::Entry;
 use quorate_planner::catalog::Descriptor;
 use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
 use quorate_storage::mutation::planted;
@@ -49,10 +50,17 @@ pub async fn free_space(client: &Client) -> Result<usize> {
     }
     let now = keep_unlisted(client, &mut unused).await?;
     let mut dropped =
-        ChangeScan::new(Interval { spans: vec![descriptors()], after: horizon, upto: now, old_values: true });
+        ChangeScan::new(Interval { spans: vec![descriptors()], after: horizon, upto: now, old_values: true })
+            .with_records(true);
     while let Some(page) = dropped.next(client).await? {
         for change in page.iter().filter(|_| !planted("freed-above-horizon")) {
             remove_listed(&mut unused, object_of(change), change.old.as_deref())?;
+            // A slot may need an index that a table has had only in the middle of a transaction.
+            for entry in Entry::all(change.entries().unwrap_or_default())? {
+                if let Entry::Edit { id, before, .. } = entry {
+                    remove_listed(&mut unused, id, before.as_deref())?;
+                }
+            }
         }
     }
     let mut freed = 0;

@@ -1,4 +1,4 @@
-//! The changed rows of an interval as they are stored, in the order of their commits. Each reader gives them its own form.
+//! The changed rows of an interval as they are stored, in the order of their commits.
 //!
 //! A primary index is read in full at the commit that puts it into the catalog, since a rewrite, a restore or UNDROP
 //! has written its rows under lower IDs. Its changes in that commit are skipped.
@@ -40,7 +40,7 @@ pub(crate) struct StoredChanges {
 }
 
 /// All rows of a table as of one ID, as inserts.
-pub(crate) struct TableRows {
+struct TableRows {
     id: TxnId,
     rest: Option<Span>,
 }
@@ -54,15 +54,10 @@ impl StoredChanges {
         Ok(opened)
     }
 
-    /// Leaves out the changes that a commit has made to a table.
-    pub fn skip(&mut self, id: TxnId, table: u32) {
-        self.skipped.insert(table, id);
-    }
-
     /// Gives all rows of a table next, in place of the changes of this commit.
     pub fn load(&mut self, id: TxnId, table: &Table) {
         if !planted("new-index-unread") {
-            self.skip(id, table.id.0);
+            self.skipped.insert(table.id.0, id);
             self.loads.push_back(TableRows::new(id, table));
         }
     }
@@ -113,12 +108,12 @@ impl StoredChange {
 }
 
 impl TableRows {
-    pub fn new(id: TxnId, table: &Table) -> TableRows {
+    fn new(id: TxnId, table: &Table) -> TableRows {
         TableRows { id, rest: Some(TableKey::span(table.id.0, table.primary.id.0)) }
     }
 
     /// The next rows, of which there may be none; `None` at the end.
-    pub async fn next(&mut self, client: &Client) -> Result<Option<VecDeque<StoredChange>>> {
+    async fn next(&mut self, client: &Client) -> Result<Option<VecDeque<StoredChange>>> {
         let Some(span) = self.rest.clone() else { return Ok(None) };
         let mut txn = client.begin_as_of(self.id).await?;
         let page = txn.scan(Scan { limit: Some(PAGE_ROWS), ..Scan::all(span) }).await.map_err(of_history)?;

@@ -1,6 +1,6 @@
 //! The rights of a stream: those of `quorate.changes`, taken from the newest catalog.
 
-use super::selection::Selection;
+use super::selection::Member;
 use crate::eval::Facts;
 use crate::history::{Timeline, lineage, needed_rights, own_rights};
 use quorate_planner::catalog::Stored;
@@ -17,14 +17,8 @@ pub(super) struct Access {
 }
 
 impl Access {
-    /// Fails with 42501 unless the role may read all that `selection` publishes, by the rights of `facts`.
-    pub async fn check(
-        &mut self,
-        client: &Client,
-        facts: &Facts,
-        selection: &Selection,
-        position: TxnId,
-    ) -> Result<()> {
+    /// Fails with 42501 unless the role may read all that is published of these tables, by the rights of `facts`.
+    pub async fn check(&mut self, client: &Client, facts: &Facts, members: &[&Member], position: TxnId) -> Result<()> {
         if facts.actor.superuser {
             return Ok(());
         }
@@ -35,11 +29,12 @@ impl Access {
         };
         let (_, timeline) = self.timeline.insert((version, timeline));
         let (known, actor) = (&timeline.known, &facts.actor);
-        let withdrawn = timeline.withdrawn(client, facts, &selection.members.keys().copied().collect()).await?;
-        for member in selection.members.values() {
+        let withdrawn =
+            timeline.withdrawn(client, facts, &members.iter().map(|member| member.table.id.0).collect()).await?;
+        for member in members {
             let (table, columns) = (&member.table, &member.published.columns);
             // A partition may have been detached since.
-            let mut above = lineage(&selection.catalog, table).filter_map(|above| known.table(above.id));
+            let mut above = lineage(&member.catalog, table).filter_map(|above| known.table(above.id));
             if !above.any(|above| own_rights(known, actor, above).has(Rights::SELECT)) {
                 needed_rights(known, actor, known.table(table.id).unwrap_or(table))?;
             }

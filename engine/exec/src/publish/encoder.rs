@@ -1,8 +1,11 @@
 //! The rows of one published table as messages.
 
+use super::replay::{Operation as RowOperation, Phase};
 use super::selection::Member;
 use crate::Row;
 use crate::dml::TableLayout;
+use crate::dml::record::format::damaged;
+use crate::dml::record::{is_converted, recast};
 use crate::eval::Env;
 use crate::spill::put_value;
 use bytes::{Bytes, BytesMut};
@@ -12,7 +15,7 @@ use quorate_planner::catalog::CatalogView;
 use quorate_planner::catalog::publication::Operation;
 use quorate_planner::plan::Expr;
 use quorate_types::error::{Error, Result};
-use quorate_types::{Encoding, Type, Value};
+use quorate_types::{Encoding, Type, Value, row};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Types from this OID on are announced by name, as in PostgreSQL.
@@ -59,7 +62,7 @@ enum Constraint {
 /// are all equal.
 pub(super) type KeyMove = (Option<u64>, Option<u64>);
 
-/// The message of a changed row.
+/// The message of a net change.
 pub(super) enum Encoded {
     Plain(Change),
     /// An update of unique values: it may have to be sent as the delete and the insert that follow it here.
@@ -108,8 +111,8 @@ impl Filter {
 
 impl Encoder {
     /// `must_identify` describes a table that has no identity with all its columns as one, so that its rows can be deleted.
-    pub fn new(catalog: &CatalogView, member: &Member, format: &Format, must_identify: bool) -> Result<Encoder> {
-        let Member { table, published } = member;
+    pub fn new(member: &Member, format: &Format, must_identify: bool) -> Result<Encoder> {
+        let Member { catalog, table, published } = member;
         let has_key = published.columns.iter().any(|column| column.is_key);
         let identity = match published.identity {
             _ if must_identify && !has_key => Identity::Full,
@@ -145,30 +148,99 @@ impl Encoder {
         })
     }
 
-    /// The message for a row with these stored values before and after, if the change is published.
-    pub fn change(
+    /// The message for a row with these stored values before and after a commit, if the change is published.
+    pub fn net_change(
         &self,
         (old, new): (Option<&[u8]>, Option<&[u8]>),
         format: &mut Format,
         env: &Env,
     ) -> Result<Option<Encoded>> {
-        let filter = match (old, new) {
-            (Some(_), Some(_)) => &self.updates,
-            (None, _) => &self.inserts,
-            (_, None) => &self.deletes,
+        let rows = self.filtered([self.decode(old)?, self.decode(new)?], env)?;
+        let moves = match &rows {
+            [Some(old), Some(new)] if self.can_split() => self.moves(old, new),
+            _ => Vec::new(),
         };
-        let passed = |value: Option<&[u8]>| -> Result<Option<Row>> {
-            let Some(value) = value.filter(|_| filter.0.is_some()) else { return Ok(None) };
-            let row = self.layout.decode(value)?;
+        let mut message = |phase| self.message(&rows, phase, format, env);
+        let whole = message(Phase::Whole)?;
+        if moves.is_empty() {
+            return Ok(whole.map(Encoded::Plain));
+        }
+        let halves = message(Phase::Early)?.zip(message(Phase::Late)?);
+        Ok(whole.zip(halves).map(|(update, (delete, insert))| Encoded::Moving([update, delete, insert], moves)))
+    }
+
+    /// The message of an operation, if it is published.
+    pub fn operation(&self, operation: &RowOperation, format: &mut Format, env: &Env) -> Result<Option<Change>> {
+        let rows = [self.decode(operation.old.as_deref())?, self.decode(operation.new.as_deref())?];
+        self.message(&self.filtered(rows, env)?, operation.phase, format, env)
+    }
+
+    /// Like [`Encoder::operation`], for an update by a schema change whose rows have these layouts. `None` unless the consumer would
+    /// notice it.
+    pub fn conversion(
+        &self,
+        operation: &RowOperation,
+        [from, to]: &[TableLayout; 2],
+        format: &mut Format,
+        env: &Env,
+    ) -> Result<Option<Change>> {
+        let (Some(old), Some(new)) = (&operation.old, &operation.new) else { return Err(damaged()) };
+        let (old, new, table) = (from.decode(old)?, to.decode(new)?, &self.layout.table);
+        let stored = [(&*from.table, &old[..]), (&*to.table, &new[..])];
+        let is_sent = self.columns.iter().any(|(place, _)| is_converted(table.columns[*place].id, stored, &env.types));
+        let mut empty = Vec::new();
+        row::encode_row([], &mut empty);
+        let new = recast(stored[1], table, &self.layout.decode(&empty)?, &env.types);
+        let rows = self.filtered([Some(recast(stored[0], table, &new, &env.types)), Some(new)], env)?;
+        if !is_sent && rows.iter().all(Option::is_some) {
+            return Ok(None);
+        }
+        self.message(&rows, operation.phase, format, env)
+    }
+
+    fn decode(&self, value: Option<&[u8]>) -> Result<Option<Row>> {
+        value.map(|value| self.layout.decode(value)).transpose()
+    }
+
+    /// Those of the old and the new row of a change that pass the filter for its kind.
+    fn filtered(&self, rows: [Option<Row>; 2], env: &Env) -> Result<[Option<Row>; 2]> {
+        let filter = match &rows {
+            [Some(_), Some(_)] => &self.updates,
+            [None, _] => &self.inserts,
+            [_, None] => &self.deletes,
+        };
+        let [old, new] = rows.map(|row| -> Result<Option<Row>> {
+            let Some(row) = row else { return Ok(None) };
             Ok(filter.passes(env, &row)?.then_some(row))
+        });
+        Ok([old?, new?])
+    }
+
+    /// Whether an update can be sent as a delete and an insert.
+    fn can_split(&self) -> bool {
+        self.inserts.0.is_some() && self.deletes.0.is_some()
+    }
+
+    /// The message of filtered rows. So an update that takes a row into the filter or out of it becomes an insert or a delete.
+    fn message(
+        &self,
+        [old, new]: &[Option<Row>; 2],
+        phase: Phase,
+        format: &mut Format,
+        env: &Env,
+    ) -> Result<Option<Change>> {
+        let rows = match phase {
+            Phase::Early if self.can_split() => (old.as_ref(), None),
+            Phase::Late if self.can_split() => (None, new.as_ref()),
+            Phase::Early => (None, None),
+            Phase::Whole | Phase::Late => (old.as_ref(), new.as_ref()),
         };
-        // An update that takes a row into the filter or out of it becomes an insert or a delete.
-        Ok(match (passed(old)?, passed(new)?) {
-            (None, None) => None,
-            (None, Some(new)) => Some(Encoded::Plain(self.insert(&new, format, env)?)),
-            (Some(old), None) => Some(Encoded::Plain(self.delete(&old, format, env)?)),
-            (Some(old), Some(new)) => Some(self.update(&old, &new, format, env)?),
-        })
+        match rows {
+            (None, None) => Ok(None),
+            (None, Some(new)) => self.insert(new, format, env).map(Some),
+            (Some(old), None) => self.delete(old, format, env).map(Some),
+            (Some(old), Some(new)) => self.update(old, new, format, env).map(Some),
+        }
     }
 
     /// The insert of a stored row, if that is published.
@@ -192,16 +264,11 @@ impl Encoder {
         Ok(Change::Delete { relation: self.relation, old: self.old_row(old, format, env)? })
     }
 
-    fn update(&self, old_row: &[Value], new_row: &[Value], format: &mut Format, env: &Env) -> Result<Encoded> {
-        let (old, new) = (self.old_row(old_row, format, env)?, self.tuple(new_row, false, format, env)?);
+    fn update(&self, old: &[Value], new: &[Value], format: &mut Format, env: &Env) -> Result<Change> {
+        let (old, new) = (self.old_row(old, format, env)?, self.tuple(new, false, format, env)?);
         let mut values = self.columns.iter().zip(old.tuple().iter().zip(&new));
         let needs_old = self.is_full || values.any(|((_, is_key), (old, new))| *is_key && old != new);
-        let (relation, moves) = (self.relation, self.moves(old_row, new_row));
-        if moves.is_empty() || self.inserts.0.is_none() || self.deletes.0.is_none() {
-            return Ok(Encoded::Plain(Change::Update { relation, old: needs_old.then_some(old), new }));
-        }
-        let update = Change::Update { relation, old: needs_old.then(|| old.clone()), new: new.clone() };
-        Ok(Encoded::Moving([update, Change::Delete { relation, old }, Change::Insert { relation, new }], moves))
+        Ok(Change::Update { relation: self.relation, old: needs_old.then_some(old), new })
     }
 
     fn old_row(&self, row: &[Value], format: &mut Format, env: &Env) -> Result<OldRow> {

@@ -1,6 +1,7 @@
-//! Orders the messages of one commit, so that a consumer with the same unique indexes can apply them one by one.
+//! Orders the net changes of a commit that has no record of them, so that a consumer with the same unique indexes can apply them one
+//! by one. Consumers resume inside old commits, so this order must stay as it is. `dml/record/order.rs` orders recorded operations.
 //!
-//! The history has the net change of each row, by key. So deletes come first, then updates, then inserts. An update that takes a
+//! The history has the changes by key. So deletes come first, then updates, then inserts. An update that takes a
 //! unique value from another update, as in a swap, is sent as a delete and an insert. That is known only at the end of the
 //! commit, so such an update is sorted in all three forms, each with the keys that it takes.
 //!

@@ -4,23 +4,25 @@
 //! until a commit changes the catalog.
 
 use super::access::Access;
+use super::commit::Version;
+use super::edits::Edits;
 use super::encoder::{Encoder, Format};
-use super::order::Unordered;
 use super::pages::Pages;
+use super::reader::Commits;
 use super::selection::{Selection, Wanted};
-use super::transition::Transition;
 use super::{Page, Progress, StreamOptions};
 use crate::catalog::CatalogCache;
+use crate::dml::record::format::Entry;
 use crate::eval::{Env, derive, wall_to_pg};
 use crate::history::slots::{self, SlotUser, commit_before};
-use crate::history::{StoredChanges, TableRows, descriptors, newest_state, object_of, of_history};
-use quorate_pgclient::replication::{Change, Lsn};
+use crate::history::{descriptors, newest_state, object_of};
+use quorate_pgclient::replication::Lsn;
 use quorate_planner::catalog::{CatalogView, DatabaseId, Descriptor, TableId};
 use quorate_storage::Span;
-use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
+use quorate_txn::history::{Interval, KeyChange};
 use quorate_txn::{Client, TxnId};
+use quorate_types::Encoding;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Encoding, interrupt};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,27 +37,27 @@ const MOST_VERSIONS: usize = 16;
 
 /// The changes of some publications from one position on.
 pub struct Stream {
-    client: Client,
+    pub(super) client: Client,
     /// The environment of filters and values, with the catalog of `selection` and the newest rights.
-    env: Env,
+    pub(super) env: Env,
     slot: String,
     options: StreamOptions,
-    wanted: Wanted,
+    pub(super) wanted: Wanted,
     /// All commits up to this one are in pages.
-    position: TxnId,
+    pub(super) position: TxnId,
     /// Reads the versions of the catalog that the stream passes.
     versions: CatalogCache,
-    selection: Arc<Selection>,
+    pub(super) selection: Arc<Selection>,
     /// Made when a table first changes.
     encoders: BTreeMap<u32, Arc<Encoder>>,
-    access: Access,
-    format: Format,
-    pages: Pages,
+    pub(super) access: Access,
+    pub(super) format: Format,
+    pub(super) pages: Pages,
 }
 
 /// The surroundings of a running stream.
 #[derive(Clone, Copy)]
-struct Outlet<'a> {
+pub(super) struct Outlet<'a> {
     /// The node's catalog.
     newest: &'a CatalogCache,
     pages: &'a mpsc::Sender<Page>,
@@ -143,16 +145,18 @@ impl Stream {
             Wanted::new(&newest, database, &self.options.publications)?;
             Arc::make_mut(&mut self.env.facts).rights = newest;
             derive(&mut self.env, None);
-            self.access.check(&self.client, &self.env.facts, &self.selection, self.position).await?;
+            let members = Vec::from_iter(self.selection.members.values());
+            self.access.check(&self.client, &self.env.facts, &members, self.position).await?;
         }
         Ok((txn.read_id(), txn.catalog_id()))
     }
 
     /// Switches to another version of the catalog.
-    async fn enter(&mut self, selection: Arc<Selection>) -> Result<()> {
+    pub(super) async fn enter(&mut self, selection: Arc<Selection>) -> Result<()> {
         Arc::make_mut(&mut self.env.facts).catalog = selection.catalog.clone();
         derive(&mut self.env, None);
-        self.access.check(&self.client, &self.env.facts, &selection, self.position).await?;
+        let members = Vec::from_iter(selection.members.values());
+        self.access.check(&self.client, &self.env.facts, &members, self.position).await?;
         self.pages.retain(|table| selection.catalog.table(TableId(table)).is_some());
         self.encoders.clear();
         self.selection = selection;
@@ -170,21 +174,18 @@ impl Stream {
         }
         if has_new_catalog {
             upto = self.read_versions(upto, &mut versions).await?;
-            spans.extend(versions.iter().flat_map(|(_, selection)| selection.spans()));
+            spans.extend(versions.iter().flat_map(|version| version.after.spans().chain(version.edits.spans())));
         }
         let interval = Interval { spans: spans.into_iter().collect(), after, upto, old_values: true };
-        let (mut changes, mut marks) = (StoredChanges::open(&client, interval).await?, None);
-        while let Some(id) = changes.peek(&client).await?.into_iter().chain(versions.front().map(|it| it.0)).min() {
+        let (mut commits, mut marks) = (Commits::new(&client, interval), None);
+        while let Some(id) = commits.peek().await?.into_iter().chain(versions.front().map(|it| it.id)).min() {
             if marks.is_none() {
                 marks = Some(client.time_marks(after, upto, TIME_STEP).await?);
             }
             let (now, time) = (self.env.clock(), marks.as_ref().and_then(|marks| marks.time_of(id)));
             self.position = TxnId(id.0 - 1);
             self.pages.begin(id, time.map_or(now, wall_to_pg), now);
-            match versions.pop_front_if(|(commit, _)| *commit == id) {
-                Some((_, selection)) => self.send_transition(id, selection, &mut changes, outlet).await?,
-                None => self.send_changes(id, &mut changes, outlet).await?,
-            }
+            self.send_commit(id, versions.pop_front_if(|version| version.id == id), &mut commits, outlet).await?;
             self.pages.commit();
         }
         self.position = upto;
@@ -192,127 +193,47 @@ impl Stream {
     }
 
     /// Reads the catalogs of the commits up to `upto` that may concern the stream. Returns the ID up to which the list is whole.
-    async fn read_versions(&mut self, upto: TxnId, versions: &mut VecDeque<(TxnId, Arc<Selection>)>) -> Result<TxnId> {
+    async fn read_versions(&mut self, upto: TxnId, versions: &mut VecDeque<Version>) -> Result<TxnId> {
         let interval = Interval { spans: vec![descriptors()], after: self.position, upto, old_values: false };
-        let (mut changes, database) = (OrderedChanges::new(interval), self.env.facts.database_id);
-        while let Some(page) = changes.next(&self.client).await.map_err(of_history)? {
-            for change in page {
-                let known = versions.back().map_or(&self.selection, |(_, selection)| selection);
-                if versions.back().is_some_and(|(id, _)| *id == change.id)
-                    || is_apart(&change, &known.catalog, database)?
-                {
-                    continue;
-                }
-                if versions.len() == MOST_VERSIONS {
-                    return Ok(TxnId(change.id.0 - 1));
-                }
-                let catalog = self.versions.at(&self.client.begin_as_of(change.id).await?).await?;
-                match self.wanted.select(catalog) {
-                    Ok(selection) => versions.push_back((change.id, Arc::new(selection))),
-                    // The commits before it are sent first.
-                    Err(_) if change.id.0 - 1 > self.position.0 => return Ok(TxnId(change.id.0 - 1)),
-                    Err(error) => return Err(error),
-                }
+        let (mut commits, database) = (Commits::new(&self.client, interval), self.env.facts.database_id);
+        while let Some(id) = commits.peek().await? {
+            let known = versions.back().map_or(&self.selection, |version| &version.after);
+            let (mut entries, mut matters) = (Vec::new(), false);
+            while let Some(change) = commits.next_of(id).await? {
+                entries.extend(Entry::all(change.entries().unwrap_or_default())?);
+                matters = matters || !entries.is_empty() || !is_apart(&change, &known.catalog, database)?;
+            }
+            if !matters {
+                continue;
+            }
+            if versions.len() == MOST_VERSIONS {
+                return Ok(TxnId(id.0 - 1));
+            }
+            let catalog = self.versions.at(&self.client.begin_as_of(id).await?).await?;
+            let edits = Edits::of(entries, &catalog, &self.wanted).await;
+            match edits.and_then(|edits| Ok(Version { id, after: Arc::new(self.wanted.select(catalog)?), edits })) {
+                Ok(version) => versions.push_back(version),
+                // The commits before it are sent first.
+                Err(_) if id.0 - 1 > self.position.0 => return Ok(TxnId(id.0 - 1)),
+                Err(error) => return Err(error),
             }
         }
         Ok(upto)
     }
 
-    /// Sends a commit that changes the catalog.
-    async fn send_transition(
-        &mut self,
-        id: TxnId,
-        after: Arc<Selection>,
-        changes: &mut StoredChanges,
-        outlet: Outlet<'_>,
-    ) -> Result<()> {
-        let before = self.selection.clone();
-        let Transition { truncated, emptied, outdated, loaded, skipped } = Transition::between(&before, &after);
-        for member in emptied {
-            let encoder = Encoder::new(&before.catalog, member, &self.format, true)?;
-            self.send_rows(TxnId(id.0 - 1), &encoder, Encoder::removal, outlet).await?;
-        }
-        self.enter(after.clone()).await?;
-        // One message, since these tables may refer to each other.
-        let truncated = truncated.iter().map(|it| (&before, it)).chain(outdated.iter().map(|it| (&after, it)));
-        let tables = truncated.map(|(selection, member)| Encoder::new(&selection.catalog, member, &self.format, false));
-        let tables: Vec<Encoder> = tables.collect::<Result<_>>()?;
-        if !tables.is_empty() {
-            let relations = tables.iter().map(|table| table.relation).collect();
-            self.pages.add(&tables, Change::Truncate { relations, cascades: false, restarts_identity: false });
-        }
-        skipped.into_iter().for_each(|table| changes.skip(id, table));
-        self.send_changes(id, changes, outlet).await?;
-        for member in loaded {
-            let encoder = Encoder::new(&after.catalog, member, &self.format, false)?;
-            self.send_rows(id, &encoder, Encoder::addition, outlet).await?;
-        }
-        Ok(())
-    }
-
-    /// Sends a message for each row that a table has at an ID.
-    async fn send_rows(
-        &mut self,
-        id: TxnId,
-        encoder: &Encoder,
-        encode: fn(&Encoder, &[u8], &mut Format, &Env) -> Result<Option<Change>>,
-        outlet: Outlet<'_>,
-    ) -> Result<()> {
-        let mut rows = TableRows::new(id, &encoder.layout.table);
-        while let Some(page) = rows.next(&self.client).await? {
-            for row in page {
-                interrupt::turn(8).await?;
-                if let Some(change) = encode(encoder, &row.new.unwrap_or_default(), &mut self.format, &self.env)? {
-                    self.pages.add([encoder], change);
-                    self.relieve(outlet).await?;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Sends the changed rows of one commit.
-    async fn send_changes(&mut self, id: TxnId, changes: &mut StoredChanges, outlet: Outlet<'_>) -> Result<()> {
-        let mut unordered = Unordered::new(&self.env);
-        while changes.peek(&self.client).await? == Some(id)
-            && let Some(change) = changes.take()
-        {
-            let Some(encoder) = self.encoder(change.table)? else { continue };
-            let values = (change.old.as_deref(), change.new.as_deref());
-            if encoder.layout.table.primary.id.0 != change.index {
-                continue;
-            }
-            let encoded = encoder.change(values, &mut self.format, &self.env)?;
-            if let Some(encoded) = encoded {
-                unordered.add(change.table, encoded).await?;
-            }
-        }
-        let mut ordered = unordered.finish().await?;
-        while !ordered.is_done() {
-            if let Some((table, message)) = ordered.current()?
-                && let Some(encoder) = self.encoders.get(&table)
-            {
-                self.pages.add_encoded(encoder, message);
-            }
-            ordered.advance().await?;
-            self.relieve(outlet).await?;
-        }
-        Ok(())
-    }
-
     /// `None` for a table that is not published at the position.
-    fn encoder(&mut self, table: u32) -> Result<Option<Arc<Encoder>>> {
+    pub(super) fn encoder(&mut self, table: u32) -> Result<Option<Arc<Encoder>>> {
         if let Some(known) = self.encoders.get(&table) {
             return Ok(Some(known.clone()));
         }
         let Some(member) = self.selection.members.get(&table) else { return Ok(None) };
-        let encoder = Arc::new(Encoder::new(&self.selection.catalog, member, &self.format, false)?);
+        let encoder = Arc::new(Encoder::new(member, &self.format, false)?);
         self.encoders.insert(table, encoder.clone());
         Ok(Some(encoder))
     }
 
     /// Hands a full page over. A round may take long, so the rights are read again.
-    async fn relieve(&mut self, outlet: Outlet<'_>) -> Result<()> {
+    pub(super) async fn relieve(&mut self, outlet: Outlet<'_>) -> Result<()> {
         if self.pages.is_full() {
             Box::pin(self.follow_rights(outlet)).await?;
             self.hand_over(false, outlet).await?;

@@ -2,7 +2,7 @@
 
 use crate::history::lineage;
 use quorate_planner::catalog::publication::{Publication, Published};
-use quorate_planner::catalog::{CatalogView, DatabaseId, Table};
+use quorate_planner::catalog::{CatalogView, DatabaseId, Table, TableId};
 use quorate_storage::Span;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::TableKey;
@@ -23,7 +23,9 @@ pub(super) struct Selection {
 }
 
 /// A table that stores rows, and the way in which they are published.
+#[derive(Clone)]
 pub(super) struct Member {
+    pub catalog: Arc<CatalogView>,
     pub table: Arc<Table>,
     pub published: Published,
 }
@@ -39,28 +41,47 @@ impl Wanted {
         Ok(Wanted { database, publications: names.iter().map(find).collect::<Result<_>>()? })
     }
 
-    /// The published tables of a catalog. A name means the publication that has it there, or else the one that has it now,
-    /// which publishes nothing from before it was made.
+    /// The published tables of a catalog.
     pub fn select(&self, catalog: Arc<CatalogView>) -> Result<Selection> {
-        let find = |(name, id): &(String, u32)| {
-            catalog.publication(self.database, name).or_else(|| catalog.get::<Publication>(*id)).cloned()
-        };
-        let publications: Vec<Arc<Publication>> = self.publications.iter().filter_map(find).collect();
-        let mut members = BTreeMap::new();
-        for table in catalog.tables().filter(|it| it.partitioning.is_none() && catalog.is_in(it.schema, self.database))
-        {
+        let tables = Vec::from_iter(catalog.tables_of(self.database).map(|table| table.id.0));
+        self.select_among(catalog, tables.into_iter())
+    }
+
+    /// Like [`Wanted::select`], for some tables.
+    pub fn select_among(&self, catalog: Arc<CatalogView>, tables: impl Iterator<Item = u32>) -> Result<Selection> {
+        let (publications, mut members) = (self.publications(&catalog), BTreeMap::new());
+        for table in tables.filter_map(|id| catalog.table(TableId(id))).filter(|it| it.partitioning.is_none()) {
             if let Some(published) = catalog.published(&publications, table)? {
-                members.insert(table.id.0, Member { table: table.clone(), published });
+                members.insert(table.id.0, Member { catalog: catalog.clone(), table: table.clone(), published });
             }
         }
         Ok(Selection { catalog, members })
+    }
+
+    /// Like [`Wanted::select`], for one table.
+    pub fn member(&self, catalog: &Arc<CatalogView>, table: u32) -> Result<Option<Member>> {
+        Ok(self.select_among(catalog.clone(), std::iter::once(table))?.members.remove(&table))
+    }
+
+    /// Whether a table stores rows that are published, even if the publications disagree about its columns.
+    pub fn includes(&self, catalog: &CatalogView, table: &Arc<Table>) -> bool {
+        table.partitioning.is_none() && self.publications(catalog).iter().any(|it| it.source(catalog, table).is_some())
+    }
+
+    /// A name means the publication that has it in the catalog, or else the one that has it now, which publishes nothing from before
+    /// it was made.
+    fn publications(&self, catalog: &CatalogView) -> Vec<Arc<Publication>> {
+        let find = |(name, id): &(String, u32)| {
+            catalog.publication(self.database, name).or_else(|| catalog.get::<Publication>(*id)).cloned()
+        };
+        self.publications.iter().filter_map(find).collect()
     }
 }
 
 impl Selection {
     /// The spans of the rows of its tables.
     pub fn spans(&self) -> impl Iterator<Item = Span> {
-        self.members.values().map(|member| TableKey::span(member.table.id.0, member.table.primary.id.0))
+        self.members.values().map(Member::span)
     }
 
     /// Whether a table is the one with the id `above`, or one of its partitions.
@@ -73,5 +94,25 @@ impl Member {
     /// The id of the table under whose name the rows are sent.
     pub fn target(&self) -> u32 {
         self.published.table.id.0
+    }
+
+    /// The ids of the table and of its primary index.
+    pub fn index(&self) -> (u32, u32) {
+        (self.table.id.0, self.table.primary.id.0)
+    }
+
+    /// The span of its rows.
+    pub fn span(&self) -> Span {
+        TableKey::span(self.table.id.0, self.table.primary.id.0)
+    }
+
+    /// Whether another version of the table has the same rows, and sends them under the same name.
+    pub fn is_like(&self, other: &Member) -> bool {
+        (self.index(), self.target()) == (other.index(), other.target())
+    }
+
+    /// Whether the table has the types under which its rows are sent, as it has between any two statements.
+    pub fn has_published_types(&self) -> bool {
+        self.published.columns.iter().all(|sent| sent.column.ty == self.table.columns[sent.place].ty)
     }
 }

@@ -1,43 +1,93 @@
 //! The rows that a change of the catalog takes from the published tables or adds to them, although none was written.
 //!
 //! ```text
-//!   TRUNCATE, a rewrite          the old rows go, the new ones come
+//!   TRUNCATE                     the old rows go
+//!   RESTORE in place             the old rows go, the new ones come; so too for a rewrite that has no record
 //!   DETACH, DROP of a partition  its rows go from the table above, if they were sent under that name
 //!   ATTACH                       they come there, and go from the table that they were sent as
 //!   CREATE TABLE AS, RESTORE     the rows come
 //!   DROP, UNDROP                 nothing: the consumer has kept the rows
 //!   UNDROP, and a loss of rows   the rows that the consumer has kept go, and all rows come
 //! ```
+//! A transition is that of one recorded statement, or of all that a commit has not recorded.
+//!
 //! Rows go by deletes, which spare the rows that the consumer has from elsewhere. A Truncate stands for TRUNCATE, and for rows that no
 //! key names. It must mean all rows of the consumer's table, and include all tables that refer to it: PostgreSQL refuses any other.
 
+use super::replay::Watch;
 use super::selection::{Member, Selection};
+use crate::dml::record::format::{Statement, Truncation};
 use crate::history::lineage;
 use quorate_planner::catalog::publication::Operation;
 use quorate_planner::catalog::{Column, Table, TableId};
+use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The work of one commit. The tables of the first two lists are those from before it.
+/// The rows that go and come between two catalogs.
 #[derive(Default)]
-pub(super) struct Transition<'s> {
+pub(super) struct Transition {
+    /// That of its statement's end, or 0.
+    pub time: u64,
+    /// All their rows are sent as deletes.
+    pub emptied: Vec<Member>,
     /// One table for each name that is truncated.
-    pub truncated: Vec<&'s Member>,
-    pub emptied: Vec<&'s Member>,
-    /// One table for each name that is truncated and did not exist before the commit.
-    pub outdated: Vec<&'s Member>,
+    pub truncated: Vec<Member>,
+    pub truncation: Truncation,
     /// All their rows are sent as inserts.
-    pub loaded: Vec<&'s Member>,
-    /// Their changes in the commit are left out.
-    pub skipped: Vec<u32>,
+    loaded: Vec<Member>,
+    /// Their net changes are left out.
+    pub skipped: BTreeSet<u32>,
 }
 
-impl<'s> Transition<'s> {
-    pub fn between(before: &'s Selection, after: &'s Selection) -> Transition<'s> {
+impl Transition {
+    /// The transition of changes that have no record.
+    pub fn between(before: &Selection, after: &Selection) -> Transition {
+        Transition::of(before, after, &|_| true, &|_| true)
+    }
+
+    /// The transition of a statement that has edited these descriptors.
+    pub fn of_statement(before: &Selection, after: &Selection, statement: &Statement, edited: &[u32]) -> Transition {
+        let accounted = BTreeSet::from_iter(&statement.accounted);
+        let order = BTreeMap::from_iter(edited.iter().enumerate().map(|(at, id)| (*id, at)));
+        let has_record = |member: &Member| accounted.contains(&member.table.id.0);
+        // The consumer's table may have other rows than those of the partitions that it knows of.
+        let may_truncate = |member: &Member| {
+            let now = after.members.get(&member.table.id.0);
+            order.contains_key(&member.target()) && now.is_some_and(|now| now.target() == member.target())
+        };
+        let may_lose = |member: &Member| statement.truncation.is_some() || !has_record(member);
+        let mut transition = Transition::of(before, after, &may_lose, &may_truncate);
+        transition.loaded.retain(|member| !has_record(member));
+        transition.truncated.indirect_sort_by_key(|member| order.get(&member.target()).copied());
+        Transition { time: statement.time, truncation: statement.truncation.unwrap_or_default(), ..transition }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.emptied.is_empty() && self.truncated.is_empty() && self.loaded.is_empty()
+    }
+
+    /// The tables whose rows are sent as deletes, each with the watch that finds them.
+    pub fn losses(&self) -> Vec<(&Member, Watch)> {
+        self.emptied.iter().zip((0..).map(|number| Watch { time: self.time, number })).collect()
+    }
+
+    /// Like [`Transition::losses`], for inserts.
+    pub fn gains(&self) -> Vec<(&Member, Watch)> {
+        self.loaded.iter().zip((self.emptied.len() as u64..).map(|number| Watch { time: self.time, number })).collect()
+    }
+
+    fn of(
+        before: &Selection,
+        after: &Selection,
+        may_lose: &dyn Fn(&Member) -> bool,
+        may_truncate: &dyn Fn(&Member) -> bool,
+    ) -> Transition {
         let mut transition = Transition::default();
         let by_target = members_by_target(before);
-        let loses_rows = |member: &&Member| has_lost_rows(member, before, after) && sends_loss(member, after);
-        let is_whole =
-            |members: &Vec<&Member>| members.iter().all(|member| loses_rows(member) && needs_truncate(member, after));
+        let loses_rows = |it: &&Member| may_lose(it) && has_lost_rows(it, before, after) && sends_loss(it, after);
+        let is_whole = |members: &Vec<&Member>| {
+            members.iter().all(|member| loses_rows(member) && may_truncate(member) && needs_truncate(member, after))
+        };
         let mut whole: BTreeSet<u32> = by_target.iter().filter(|(_, it)| is_whole(it)).map(|(id, _)| *id).collect();
         loop {
             let is_free = |id: &u32| by_target[id].iter().all(|it| has_no_referrer_outside(it, &whole, before, after));
@@ -48,22 +98,22 @@ impl<'s> Transition<'s> {
         }
         for (target, members) in &by_target {
             if whole.contains(target) {
-                transition.truncated.extend(members.first().copied());
+                transition.truncated.extend(members.first().copied().cloned());
             } else {
-                transition.emptied.extend(members.iter().copied().filter(loses_rows));
+                transition.emptied.extend(members.iter().copied().filter(loses_rows).cloned());
             }
         }
         let mut outdated = members_by_target(after);
         outdated.retain(|_, members| is_outdated(members, before));
-        transition.outdated = outdated.values().map(|members| members[0]).collect();
+        transition.truncated.extend(outdated.values().map(|members| members[0].clone()));
         let is_sent = |member: &&Member| has_new_rows(member, before) || outdated.contains_key(&member.target());
         for member in after.members.values().filter(is_sent) {
             let former = before.members.get(&member.table.id.0);
             // The consumer still has the rows of a rewrite whose loss is not sent.
             let is_kept = former.is_some_and(|it| is_reshaped(&it.table, &member.table) && !sends_loss(it, after));
-            transition.skipped.push(member.table.id.0);
+            transition.skipped.insert(member.table.id.0);
             if member.published.publishes(Operation::Insert) && !is_kept {
-                transition.loaded.push(member);
+                transition.loaded.push(member.clone());
             }
         }
         transition

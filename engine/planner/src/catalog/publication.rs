@@ -244,6 +244,12 @@ impl CatalogView {
         table.view.is_none() && table.persistence == Persistence::Plain && !self.is_temporary(table.schema)
     }
 
+    /// Whether any publication sends the rows of a table.
+    pub fn is_published(&self, table: &Arc<Table>) -> bool {
+        let mut publications = self.schema(table.schema).into_iter().flat_map(|it| self.publications(it.database));
+        publications.any(|publication| publication.source(self, table).is_some())
+    }
+
     /// The tables under whose names a publication sends rows, by id.
     pub fn tables_sent<'c>(&'c self, publication: &'c Publication) -> impl Iterator<Item = Source<'c>> {
         self.tables().filter_map(move |table| publication.own_source(self, table))

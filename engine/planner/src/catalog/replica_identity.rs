@@ -3,7 +3,7 @@
 //! PostgreSQL refuses these writes if a publication cannot name their rows. Here the history has every old row, so the
 //! table has the identity FULL instead, for as long as a publication needs that.
 //!
-//! Invariant: no write is refused, or does more work, because of an identity or a publication.
+//! Invariant: no write is refused because of an identity or a publication, and none does more work because of an identity.
 
 use super::codec::tagged;
 use super::publication::Source;

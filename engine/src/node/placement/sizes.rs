@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use quorate_storage::keys::unescape_terminated;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Engine, Error, FIRST_USER_RANGE, Keyspace, RangeId, Span};
+use quorate_txn::mvcc::piece;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU8;
 use std::sync::{Arc, Weak};
@@ -97,12 +98,12 @@ impl Sizes {
     fn split_keys(&self, span: &Span, limit: u64) -> Result<Vec<Vec<u8>>, Error> {
         let mut weights: BTreeMap<Vec<u8>, u64> = BTreeMap::new();
         for sample in self.engine.sample(Keyspace::Data, span)? {
-            *weights.entry(sample.key.into()).or_default() += sample.bytes;
+            *weights.entry(piece::neighbour(&sample.key).to_vec()).or_default() += sample.bytes;
         }
         for keyspace in [Keyspace::History, Keyspace::Values] {
             for sample in self.engine.sample(keyspace, &span.in_keyspace(keyspace))? {
                 if let Some((key, _)) = unescape_terminated(&sample.key) {
-                    *weights.entry(key).or_default() += sample.bytes;
+                    *weights.entry(piece::neighbour(&key).to_vec()).or_default() += sample.bytes;
                 }
             }
         }

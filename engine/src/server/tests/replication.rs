@@ -1,4 +1,5 @@
-//! Logical replication as a consumer sees it. `tests/clients/subscriber/` has a real one.
+//! Logical replication as a consumer sees it. `tests/tests/sessions/publications.rs` has the order of operations, and
+//! `tests/clients/subscriber/` a real consumer.
 
 use super::*;
 use quorate_net::Runtime;
@@ -102,7 +103,7 @@ async fn changes_come_in_an_order_that_unique_indexes_allow() {
         ("INSERT INTO t VALUES (2, 2), (3, 3), (4, 4), (9, 9)", "+2,2 +3,3 +4,4"),
         ("DELETE FROM t WHERE id = 4; UPDATE t SET u = 4 WHERE id = 3; INSERT INTO t VALUES (1, 3)", "-4 =3,4 +1,3"),
         ("UPDATE t SET u = u + 10", "=1,13 =2,12 =3,14"),
-        ("UPDATE t SET u = -u WHERE id < 3; UPDATE t SET u = 25 + u WHERE id < 3", "-1 -2 +1,12 +2,13"),
+        ("UPDATE t SET u = 25 - u WHERE id < 3", "-1 =2,13 +1,12"),
         ("UPDATE t SET u = 0 WHERE id = 9", ""),
         ("UPDATE t SET id = 8 WHERE id = 9", "+8,0"),
     ];
@@ -136,10 +137,10 @@ async fn rows_that_a_schema_change_moves_are_sent() {
         ("ALTER TABLE t ATTACH PARTITION two FOR VALUES IN (2)", "+2"),
         ("TRUNCATE one", "-1"),
         ("TRUNCATE t; INSERT INTO t VALUES (1)", "T1 +1"),
-        ("ALTER TABLE up ALTER n TYPE text USING n + 1", "-7 +7,2"),
+        ("ALTER TABLE up ALTER n TYPE text USING n + 1", "=7,2"),
         ("TRUNCATE up, down; INSERT INTO up VALUES (8)", "T2 +8"),
-        ("DROP TABLE down; ALTER TABLE up ALTER n TYPE int USING 3", "-8 +8,3"),
-        ("ALTER TABLE up ALTER id TYPE bigint USING id * 10", "T1 +80,3"),
+        ("DROP TABLE down; ALTER TABLE up ALTER n TYPE int USING 3", "=8,3"),
+        ("ALTER TABLE up ALTER id TYPE bigint USING id * 10", "=80,3"),
     ];
     expect(schema, &steps).await;
 }
@@ -150,7 +151,7 @@ async fn a_rewrite_is_no_truncation_and_an_undrop_adds_no_rows() {
         CREATE PUBLICATION p FOR ALL TABLES WITH (publish = 'insert, delete')";
     let steps = [
         ("INSERT INTO t VALUES (1, 1)", "+1,1"),
-        ("ALTER TABLE t ALTER n TYPE int USING n + 1", "-1 +1,2"),
+        ("ALTER TABLE t ALTER n TYPE int USING n + 1", ""),
         ("TRUNCATE t; ALTER TABLE t ALTER n TYPE text; INSERT INTO t VALUES (2, 2)", "+2,2"),
         ("DROP TABLE t", ""),
         ("UNDROP TABLE t; INSERT INTO t VALUES (3, 3)", "+3,3"),
@@ -158,19 +159,6 @@ async fn a_rewrite_is_no_truncation_and_an_undrop_adds_no_rows() {
         ("UNDROP TABLE t AS other", "+2,2 +3,3"),
     ];
     expect(schema, &steps).await;
-}
-
-#[tokio::test]
-async fn a_rewrite_that_would_double_undropped_rows_is_refused() {
-    let schema = "CREATE TABLE t (n int); CREATE PUBLICATION p FOR ALL TABLES WITH (publish = 'insert, delete')";
-    let (server, client) = publishing(schema).await;
-    let rewrite = "ALTER TABLE t ALTER n TYPE int USING n + 1";
-    client.batch_execute("DROP TABLE t").await.unwrap();
-    let refused = client.batch_execute(&format!("UNDROP TABLE t; {rewrite}")).await.unwrap_err();
-    assert_eq!(refused.code().map(|state| state.code()), Some("0A000"));
-    client.batch_execute("UNDROP TABLE t").await.unwrap();
-    client.batch_execute(rewrite).await.unwrap();
-    server.stop().await;
 }
 
 #[tokio::test]
@@ -184,11 +172,11 @@ async fn rows_that_an_undropping_transaction_removes_do_not_stay() {
         ("DROP TABLE t, plain", ""),
         ("UNDROP TABLE t", ""),
         ("DROP TABLE t", ""),
-        ("UNDROP TABLE t; DROP TABLE three", "T1 +1,1 +2,2"),
+        ("UNDROP TABLE t; DROP TABLE three", "-3"),
         ("DROP TABLE t", ""),
-        ("UNDROP TABLE t; TRUNCATE two", "T1 +1,1"),
+        ("UNDROP TABLE t; TRUNCATE two", "-2"),
         ("DROP TABLE t", ""),
-        ("UNDROP TABLE t; ALTER TABLE t ALTER n TYPE int USING n + 1", "T1 +1,2"),
+        ("UNDROP TABLE t; ALTER TABLE t ALTER n TYPE int USING n + 1", "=1,2"),
         ("UNDROP TABLE plain; TRUNCATE plain, t; INSERT INTO plain VALUES (8)", "T2 +8"),
     ];
     expect(schema, &steps).await;

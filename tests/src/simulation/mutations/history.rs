@@ -79,6 +79,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("an_interval_that_begins_before_a_discard_is_too_old"),
     },
     Mutation {
+        name: "record-dropped",
+        what: "a commit lacks the record of its operations, so the stream has their net changes in the order of the keys",
+        finder: Finder::Test("the_workload_notices_operations_that_are_lost"),
+    },
+    Mutation {
         name: "subscription-confirms-unstored",
         what: "a subscription confirms what it has received, and loses it in a crash",
         finder: Finder::Seed { workload: "subscription", seed: 15, within: None },

@@ -4,6 +4,7 @@
 //!   a version     goes only when a newer one lies at or below the history floor of its range
 //!                 (or when an undo makes it the newest again; what an aborted attempt wrote in place is no version)
 //!   a tombstone   goes only when it is the newest version at or below that floor
+//!   a piece       goes only at or below that floor
 //!   an index      goes only when no descriptor from that floor on has it
 //!   a record      goes only decided, born below the attempt floor of its range, and of a commit over several ranges
 //!                 only after all its registers were decided
@@ -22,7 +23,7 @@ use quorate::sql::row::TableKey;
 use quorate_storage::keys::{CATALOG_PREFIX, END_PREFIX, unescape_terminated};
 use quorate_storage::{Keyspace, Op};
 use quorate_txn::api::RegisterState;
-use quorate_txn::mvcc::{decode_history, decode_newest, history_id, newest_id};
+use quorate_txn::mvcc::{decode_history, decode_newest, history_id, newest_id, piece};
 use quorate_txn::record::{FILL, Header, attempt_of_key};
 use quorate_txn::{Attempt, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -162,7 +163,7 @@ impl Collected {
         let floor = replicas.floors(node, &key)?.0;
         self.gone.insert((key.clone(), id));
         let newer = self.versions.get(&key)?.range(id..).nth(1).map(|(newer, _)| *newer);
-        let garbage = newer.is_some_and(|newer| newer <= floor);
+        let garbage = newer.is_some_and(|newer| newer <= floor) || piece::has_key_form(&key) && id <= floor;
         (!garbage).then(|| format!("deletes {} at {id}, which a read at {floor} sees", key.escape_ascii()))
     }
 

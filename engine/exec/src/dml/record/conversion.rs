@@ -1,0 +1,130 @@
+//! Records the rows of which a schema change converts or fills in values, as updates of one batch.
+//!
+//! A value has changed if its text has. The consumer's table is assumed to have the new types, so an old row is compared and
+//! named as a plain cast leaves it.
+
+use super::format::{self, Place};
+use super::{Recorder, order};
+use crate::Row;
+use crate::change::Change;
+use crate::dml::TableLayout;
+use crate::eval::Env;
+use quorate_planner::catalog::{ColumnId, Table};
+use quorate_planner::plan::BoundIndex;
+use quorate_txn::Transaction;
+use quorate_types::error::Result;
+use quorate_types::{CastKind, TypeContext, Value, cast, interrupt};
+
+/// Maximum bytes of the updates of unique values that are kept to be ordered. Beyond it all of them are split.
+const MAX_MOVING_BYTES: usize = 64 << 20;
+
+/// A running conversion of a table.
+pub struct Conversion<'l> {
+    old: &'l TableLayout,
+    new: &'l TableLayout,
+    recorder: Recorder,
+    /// The columns that may change.
+    columns: Vec<ColumnId>,
+    guarded: Vec<usize>,
+    /// The number of updates so far.
+    count: u64,
+    /// The updates that may wait for each other, with only the `guarded` values.
+    moving: Vec<Change>,
+    /// The old key and the number of each of them.
+    origins: Vec<(Vec<u8>, u64)>,
+    moving_bytes: usize,
+}
+
+/// Whether a column has another text in the second row than in the first.
+pub fn is_converted(column: ColumnId, rows: [(&Table, &[Value]); 2], types: &TypeContext) -> bool {
+    let [old, new] = rows.map(|(table, row)| {
+        let place = table.place(column).filter(|place| !row[*place].is_null())?;
+        let mut text = String::new();
+        row[place].write_text(table.columns[place].ty.base(), types, &mut text);
+        Some(text)
+    });
+    old != new
+}
+
+/// A row in the columns and types of another version of its table. `fallback` has the values that no cast gives.
+pub fn recast((from, row): (&Table, &[Value]), to: &Table, fallback: &[Value], types: &TypeContext) -> Row {
+    let value = |(at, column): (usize, &quorate_planner::catalog::Column)| {
+        let known = from.place(column.id).and_then(|place| match &from.columns[place].ty {
+            ty if *ty == column.ty => Some(row[place].clone()),
+            ty => cast(&row[place], ty, &column.ty, CastKind::Explicit, types).ok(),
+        });
+        known.or_else(|| fallback.get(at).cloned()).unwrap_or_default()
+    };
+    to.columns.iter().enumerate().map(value).collect()
+}
+
+impl<'l> Conversion<'l> {
+    pub fn new(txn: &Transaction, [old, new]: [&'l TableLayout; 2], columns: Vec<ColumnId>) -> Conversion<'l> {
+        let recorder = Recorder::new(new, format::now(txn), Some(old.table.primary.id.0));
+        let (guarded, moving, origins) = (order::guarded_places(new), Vec::new(), Vec::new());
+        Conversion { old, new, recorder, columns, guarded, count: 0, moving, origins, moving_bytes: 0 }
+    }
+
+    /// Records the update of a row, if it has changed. If the row keeps its index, this must precede the write.
+    pub async fn add(
+        &mut self,
+        txn: &mut Transaction,
+        types: &TypeContext,
+        old: &[Value],
+        new: &[Value],
+    ) -> Result<()> {
+        interrupt::turn(8).await?;
+        let rows = [(&*self.old.table, old), (&*self.new.table, new)];
+        if !self.columns.iter().any(|column| is_converted(*column, rows, types)) {
+            return Ok(());
+        }
+        let (old_key, number) = (self.old.primary.row_key(old), self.count);
+        self.count += 1;
+        let old = recast(rows[0], &self.new.table, new, types);
+        if self.guarded.iter().all(|place| old[*place] == new[*place]) {
+            return self.recorder.add(txn, Some(old_key), Some(self.new.primary.row_key(new)), Place::of(number)).await;
+        }
+        let [old, new] = [&old, new].map(|row| self.guarded_values(row));
+        self.moving_bytes += old_key.len() + old.iter().chain(&new).map(Value::size).sum::<usize>();
+        self.moving.push(Change::Update { old, new });
+        self.origins.push((old_key, number));
+        if self.moving_bytes > MAX_MOVING_BYTES {
+            let split = |(_, number): &(Vec<u8>, u64)| Place { is_split: true, ..Place::of(*number) };
+            let places = self.origins.iter().map(split).collect();
+            self.record_moving(txn, places).await?;
+        }
+        Ok(())
+    }
+
+    /// Records the remaining updates. The caller acts as the owner of the table, whose indexes are `bound`.
+    pub async fn finish(mut self, txn: &mut Transaction, env: &mut Env, bound: &[BoundIndex]) -> Result<()> {
+        for change in &mut self.moving {
+            let Change::Update { old, new } = change else { continue };
+            interrupt::turn(8).await?;
+            self.new.compute(env, bound, new)?;
+            // An expression may fail for a value that has never been in the index. The consumer cannot have that value either.
+            if self.new.compute(env, bound, old).is_err() {
+                *change = Change::Insert(std::mem::take(new));
+            }
+        }
+        let numbers = Vec::from_iter(self.origins.iter().map(|(_, number)| *number));
+        let places = order::places(self.new, bound, &self.moving, &numbers).await?;
+        self.record_moving(txn, places).await?;
+        self.recorder.flush(txn).await
+    }
+
+    fn guarded_values(&self, row: &[Value]) -> Row {
+        let mut kept = vec![Value::Null; row.len()];
+        self.guarded.iter().for_each(|place| kept[*place] = row[*place].clone());
+        kept
+    }
+
+    async fn record_moving(&mut self, txn: &mut Transaction, places: Vec<Place>) -> Result<()> {
+        let moving = std::mem::take(&mut self.moving).into_iter().zip(std::mem::take(&mut self.origins));
+        for ((change, (old_key, _)), place) in moving.zip(places) {
+            interrupt::turn(8).await?;
+            self.recorder.add(txn, Some(old_key), Some(self.new.primary.row_key(change.row())), place).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,183 @@
+//! The catalogs that a transaction has passed through, from the descriptors that it has recorded (`ddl/record.rs`).
+//!
+//! ```text
+//!   first ── edit ── edit, end of a statement ── operations ── edit, end ── the catalog of the commit
+//!     ◄────────────────────────────────────────────────────────────────────── each edit is taken back
+//! ```
+//! Edits that no publication knew of are not recorded. They lie between the catalog before the commit and `first`.
+
+use super::selection::{Member, Selection, Wanted};
+use super::transition::Transition;
+use crate::dml::record::format::{Entry, Statement, damaged};
+use quorate_planner::catalog::{CatalogView, Descriptor, Entries, Shared, Table, TableId};
+use quorate_sort::IndirectSort;
+use quorate_storage::Span;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use quorate_types::row::TableKey;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The recorded changes of the catalog in one commit.
+#[derive(Default)]
+pub(super) struct Edits {
+    /// The published tables before the first edit, if there is one.
+    pub first: Option<Selection>,
+    /// Those of the statements that move rows, in order.
+    pub transitions: Vec<Transition>,
+    /// In order.
+    edits: Vec<Edit>,
+    /// The tables that are published between any two statements, and may be missing from the catalogs around the commit.
+    published: BTreeSet<u32>,
+    /// The primary indexes that those, and the edited tables, have at any time.
+    indexes: BTreeSet<(u32, u32)>,
+}
+
+struct Edit {
+    time: u64,
+    id: u32,
+    /// The catalog up to then. Its tables may lack their lists.
+    before: Arc<CatalogView>,
+}
+
+/// An edit as it is recorded: its time, the id, and the descriptor before.
+type Recorded = (u64, u32, Option<Descriptor>);
+
+impl Edits {
+    /// Goes back from `after`, the catalog of the commit.
+    pub async fn of(entries: Vec<Entry>, after: &Arc<CatalogView>, wanted: &Wanted) -> Result<Edits> {
+        let (mut edits, mut catalog) = (Edits::default(), after.clone());
+        for (recorded, statement) in statements(entries)?.into_iter().rev() {
+            interrupt::turn(256 * recorded.len()).await?;
+            let edited = Vec::from_iter(recorded.iter().map(|(_, id, _)| *id));
+            let before = Arc::new(edits.take_back(recorded, &catalog));
+            edits.add_statement(&statement, &edited, [&before, &catalog], wanted)?;
+            catalog = before;
+        }
+        if !edits.is_empty() {
+            edits.first = Some(wanted.select(catalog)?);
+        }
+        edits.edits.reverse();
+        edits.transitions.reverse();
+        Ok(edits)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.edits.is_empty()
+    }
+
+    /// The spans in which the commit may have rows and pieces of published tables, beside those of the catalogs around it.
+    pub fn spans(&self) -> impl Iterator<Item = Span> {
+        let indexes = self.indexes.iter().filter(|(table, _)| self.published.contains(table));
+        indexes.map(|(table, index)| TableKey::span(*table, *index))
+    }
+
+    /// The number of edits before a time; `None` if that is all of them.
+    pub fn passed(&self, time: u64) -> Option<usize> {
+        Some(self.edits.partition_point(|edit| edit.time < time)).filter(|passed| *passed < self.edits.len())
+    }
+
+    /// The catalog after so many edits.
+    pub fn catalog<'c>(&'c self, passed: Option<usize>, after: &'c Arc<CatalogView>) -> &'c Arc<CatalogView> {
+        passed.and_then(|passed| self.edits.get(passed)).map_or(after, |edit| &edit.before)
+    }
+
+    /// For a conversion that begins after so many edits: the versions of the table that have its old and its new rows, and the
+    /// way in which these are published.
+    pub fn conversion(
+        &self,
+        (table, is_rewrite): (u32, bool),
+        passed: Option<usize>,
+        after: &Arc<CatalogView>,
+        wanted: &Wanted,
+    ) -> Result<Option<(Member, [Arc<Table>; 2])>> {
+        let begun = passed.unwrap_or(self.edits.len());
+        // A rewrite stores the descriptor after the rows.
+        let stored = match is_rewrite {
+            true => begun + 1 + self.edits[begun..].iter().position(|edit| edit.id == table).ok_or_else(damaged)?,
+            false => begun,
+        };
+        let version = |passed| self.catalog(Some(passed), after).table(TableId(table)).cloned().ok_or_else(damaged);
+        let tables = [version(begun)?, version(stored)?];
+        // A partitioned table takes all actions of an ALTER TABLE before its partitions take the first.
+        let member = |passed| wanted.member(self.catalog(Some(passed), after), table);
+        let fits = |member: &Option<Member>| member.as_ref().is_none_or(Member::has_published_types);
+        let fitting = (stored..self.edits.len()).find_map(|passed| member(passed).ok().filter(fits));
+        Ok(fitting.map_or_else(|| member(self.edits.len()), Ok)?.map(|member| (member, tables)))
+    }
+
+    /// Adds the edits of a statement, the last one first. Returns the catalog before it.
+    fn take_back(&mut self, recorded: Vec<Recorded>, after: &Arc<CatalogView>) -> CatalogView {
+        let (mut catalog, mut earliest) = (after.clone(), BTreeMap::new());
+        for (time, id, before) in recorded.into_iter().rev() {
+            let earlier = before.clone().map_or_else(|| catalog.without(id), |before| catalog.with(before));
+            let versions = [&earlier, &*catalog].map(|catalog| catalog.table(TableId(id)));
+            self.indexes.extend(versions.into_iter().flatten().map(|table| (id, table.primary.id.0)));
+            catalog = Arc::new(earlier);
+            self.edits.push(Edit { time, id, before: catalog.clone() });
+            earliest.insert(id, before);
+        }
+        let changed = Vec::from_iter(earliest.keys().map(|id| *id..=*id));
+        let descriptors = earliest.into_iter().filter_map(|(id, before)| Some((id, before?))).collect();
+        after.updated(after.version(), &changed, Entries { descriptors, ..Entries::default() })
+    }
+
+    fn add_statement(
+        &mut self,
+        statement: &Statement,
+        edited: &[u32],
+        catalogs: [&Arc<CatalogView>; 2],
+        wanted: &Wanted,
+    ) -> Result<()> {
+        let is_publication =
+            |id: &u32| catalogs.iter().any(|it| matches!(it.descriptor(*id), Some(Shared::Publication(_))));
+        let [before, after] = catalogs;
+        for catalog in catalogs {
+            let tables = match edited.iter().any(is_publication) {
+                true => catalog.tables().map(|table| table.id.0).collect(),
+                false => leaves(catalogs, edited),
+            };
+            for table in tables.into_iter().filter_map(|id| catalog.table(TableId(id))) {
+                if wanted.includes(catalog, table) {
+                    self.published.insert(table.id.0);
+                    self.indexes.insert((table.id.0, table.primary.id.0));
+                }
+            }
+        }
+        let place = |catalog: &CatalogView, id| catalog.table(TableId(id)).map(|it| (it.primary.id, it.partition_of));
+        if edited.iter().any(|id| place(before, *id) != place(after, *id)) {
+            let tables = leaves(catalogs, edited);
+            let [before, after] = catalogs.map(|catalog| wanted.select_among(catalog.clone(), tables.iter().copied()));
+            let transition = Transition::of_statement(&before?, &after?, statement, edited);
+            self.transitions.extend((!transition.is_empty()).then_some(transition));
+        }
+        Ok(())
+    }
+}
+
+/// The edits of each statement, with its end.
+fn statements(mut entries: Vec<Entry>) -> Result<Vec<(Vec<Recorded>, Statement)>> {
+    // Pieces come in the order of their keys.
+    entries.indirect_sort_by_key(Entry::time);
+    let (mut statements, mut recorded) = (Vec::new(), Vec::new());
+    for entry in entries {
+        match entry {
+            Entry::Edit { time, id, before } => {
+                recorded.push((time, id, before.as_deref().map(Descriptor::from_bytes).transpose()?));
+            }
+            Entry::Statement(end) => statements.push((std::mem::take(&mut recorded), end)),
+            Entry::Rows(_) => return Err(damaged()),
+        }
+    }
+    if recorded.is_empty() { Ok(statements) } else { Err(damaged()) }
+}
+
+/// The tables that store the rows of the edited ones, in either catalog.
+fn leaves(catalogs: [&Arc<CatalogView>; 2], edited: &[u32]) -> BTreeSet<u32> {
+    let (edited, mut leaves) = (BTreeSet::from_iter(edited), BTreeSet::new());
+    for catalog in catalogs {
+        let tables = edited.iter().filter_map(|id| catalog.table(TableId(**id)));
+        leaves.extend(tables.flat_map(|table| catalog.leaves_of(table)).map(|leaf| leaf.id.0));
+    }
+    leaves
+}

@@ -1,0 +1,332 @@
+//! Joins the record of a commit with its versions, and so finds the old and the new row of each operation.
+//!
+//! ```text
+//!   by key, then time    version        time 3: new      time 8: old, was b      time 8: new
+//!   the key's rows       none ─► c      none ─► b        b                       ─► c
+//!
+//!   by time and place    3: insert b    8: update b to c
+//! ```
+//! The new row of an operation is the old row of the next one on its key, or else the version. Both sorts may use the disk.
+//!
+//! A version may differ from the first operation's old row, or have no operation: the transaction wrote it before it knew of a
+//! publication, or has no record. That difference is the key's *net change*.
+//!
+//! A statement that moves rows needs those of its moment. They are the rows of the commit, except where a later operation has changed
+//! them. For such keys the join leaves *corrections* among the operations.
+
+use super::reader::{Commits, IndexRows};
+use crate::dml::record::format::{Entry, Place, RowEntry, Side, Touch, damaged};
+use crate::spill::{Sorted, Sorter, Spill};
+use bincode::{Decode, Encode};
+use bytes::{Buf, Bytes};
+use quorate_net::codec;
+use quorate_storage::large_value::Envelope;
+use quorate_txn::{Client, TxnId};
+use quorate_types::error::{Error, Result};
+use quorate_types::row::TableKey;
+use std::collections::BTreeMap;
+
+/// The bytes behind a row's key in the first sort: the time, and whether the row is the new one.
+const TIME_BYTES: usize = size_of::<u64>() + 1;
+
+/// A stored row, if the key has one.
+pub(super) type State = Option<Vec<u8>>;
+/// A table and one of its primary indexes.
+pub(super) type IndexKey = (u32, u32);
+
+/// An insert, update or delete.
+pub(super) struct Operation {
+    pub time: u64,
+    pub table: u32,
+    pub origin: Origin,
+    pub phase: Phase,
+    pub old: State,
+    pub new: State,
+}
+
+/// The cause of an operation.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub(super) enum Origin {
+    Dml,
+    /// A schema change fills a new column in.
+    Fill,
+    Rewrite,
+}
+
+/// An update that is [split](Place::is_split) comes twice.
+#[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(super) enum Phase {
+    Whole,
+    Early,
+    Late,
+}
+
+/// A need for the rows that an index has at a time. `number` tells it from others of that time.
+#[derive(Clone, Copy)]
+pub(super) struct Watch {
+    pub time: u64,
+    pub number: u64,
+}
+
+/// A value of the first sort.
+#[derive(Encode, Decode)]
+enum Keyed {
+    Version(State, State),
+    /// With [`Touch::overwritten`].
+    Old(Origin, Place, State),
+    New(Origin, Place),
+}
+
+/// A value of the second sort.
+#[derive(Encode, Decode)]
+enum Timed {
+    Row { table: u32, origin: Origin, phase: Phase, is_new: bool, row: Vec<u8> },
+    Correction(State),
+}
+
+/// The join of one commit.
+pub(super) struct Replay {
+    client: Client,
+    id: TxnId,
+    by_key: Sorted,
+    by_time: Sorter,
+    watches: BTreeMap<IndexKey, Vec<Watch>>,
+    /// The rows before and after the commit, for keys whose version is not at hand.
+    around: [Option<IndexRows>; 2],
+}
+
+/// The operations of a commit, in order.
+pub(super) struct Operations(Sorted);
+
+fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T> {
+    codec::decode(bytes, usize::MAX).map_err(|_| Error::internal("a sorted operation cannot be read"))
+}
+
+impl Watch {
+    fn prefix(self) -> Vec<u8> {
+        [self.time, self.number].map(u64::to_be_bytes).concat()
+    }
+}
+
+impl Replay {
+    /// Takes the changes of a commit. Versions are kept only of the indexes that `have_net_changes`, and the record only of the
+    /// tables that `may_be_sent`.
+    pub async fn read(
+        (commits, id): (&mut Commits, TxnId),
+        spills: [Spill; 2],
+        have_net_changes: impl Fn(IndexKey) -> bool,
+        may_be_sent: impl Fn(u32) -> bool,
+        watches: BTreeMap<IndexKey, Vec<Watch>>,
+    ) -> Result<Replay> {
+        let (client, [mut by_key, by_time]) = (commits.client.clone(), spills.map(Sorter::new));
+        while let Some(change) = commits.next_of(id).await? {
+            let Some((table, index, _)) = TableKey::parse(&change.key) else { continue };
+            match change.entries() {
+                Some(entries) if may_be_sent(table) => {
+                    for entry in Entry::all(entries)? {
+                        let Entry::Rows(rows) = entry else { return Err(damaged()) };
+                        add_touches(&mut by_key, rows)?;
+                    }
+                }
+                None if have_net_changes((table, index)) => {
+                    let version = Keyed::Version(change.old.map(Vec::from), change.value.map(Vec::from));
+                    by_key.push(&[&change.key[..], &[0; TIME_BYTES]].concat(), &codec::encode(&version))?;
+                }
+                _ => {}
+            }
+            by_key.make_room().await?;
+        }
+        Ok(Replay { client, id, by_key: by_key.finish().await?, by_time, watches, around: [None, None] })
+    }
+
+    /// Joins keys up to the next one that has a net change. Returns its index, and its old and new row.
+    pub async fn next_net_change(&mut self) -> Result<Option<(IndexKey, State, State)>> {
+        while let Some((key, _)) = self.by_key.current() {
+            let key = key[..key.len() - TIME_BYTES].to_vec();
+            let (table, index, _) = TableKey::parse(&key).ok_or_else(damaged)?;
+            if let Some((old, new)) = self.join(&key, (table, index)).await? {
+                return Ok(Some(((table, index), old, new)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Ends the join, after the last net change.
+    pub async fn finish(self) -> Result<Operations> {
+        Ok(Operations(self.by_time.finish().await?))
+    }
+
+    /// Follows one key through the transaction, and returns its net change.
+    async fn join(&mut self, key: &[u8], index: IndexKey) -> Result<Option<(State, State)>> {
+        let (mut version, mut net) = (None, None);
+        // The time of the last touch, and the operation that waits for its new row.
+        let (mut since, mut waiting) = (None, None);
+        while let Some((time, keyed)) = self.next_of(key).await? {
+            let (origin, place, overwritten, is_new) = match keyed {
+                Keyed::Version(old, new) => {
+                    version = Some((old, new));
+                    continue;
+                }
+                Keyed::Old(origin, place, overwritten) => (origin, place, overwritten, false),
+                Keyed::New(origin, place) => (origin, place, None, true),
+            };
+            let state = if is_new { None } else { self.old_row(key, overwritten.as_deref(), version.as_ref()).await? };
+            if since.is_none() && (is_new || overwritten.is_some()) {
+                net = Some((version.as_ref().and_then(|(old, _)| old.clone()), state.clone()));
+            }
+            if let Some(earlier) = waiting.take() {
+                self.add_row(earlier, true, state.as_deref())?;
+            }
+            self.correct(key, index, since.replace(time).unwrap_or(0)..time, state.as_deref())?;
+            let operation = (time, index.0, origin, place);
+            if is_new {
+                waiting = Some(operation);
+            } else {
+                self.add_row(operation, false, state.as_deref())?;
+            }
+            self.by_time.make_room().await?;
+        }
+        if since.is_none() {
+            return Ok(version);
+        }
+        if let Some(operation) = waiting {
+            let row = match version {
+                Some((_, new)) => new,
+                None => self.stored(key, true).await?,
+            };
+            self.add_row(operation, true, row.as_deref())?;
+            self.by_time.make_room().await?;
+        }
+        Ok(net.filter(|(old, new)| old.is_some() || new.is_some()))
+    }
+
+    /// Takes the next value of the first sort with its time, if it belongs to `key`.
+    async fn next_of(&mut self, key: &[u8]) -> Result<Option<(u64, Keyed)>> {
+        let Some((own, value)) = self.by_key.current() else { return Ok(None) };
+        let Some(mut time) = own.strip_prefix(key).filter(|rest| rest.len() == TIME_BYTES) else { return Ok(None) };
+        let next = (time.get_u64(), decode(value)?);
+        self.by_key.advance().await.map(|()| Some(next))
+    }
+
+    /// The old row of an operation, with all its large values.
+    async fn old_row(
+        &mut self,
+        key: &[u8],
+        overwritten: Option<&[u8]>,
+        version: Option<&(State, State)>,
+    ) -> Result<State> {
+        let lacking = overwritten.and_then(Envelope::parse).filter(|row| row.unattached().next().is_some());
+        if overwritten.is_some() && lacking.is_none() {
+            return Ok(overwritten.map(Vec::from));
+        }
+        let committed = match version {
+            Some((old, _)) => old.clone(),
+            None => self.stored(key, false).await?,
+        };
+        let Some(lacking) = lacking else { return Ok(committed) };
+        // A write refers only to the values of the version that it replaces.
+        let values = || committed.as_deref().and_then(Envelope::parse).into_iter().flat_map(Envelope::attached);
+        Ok(Some(lacking.with_values(|wanted| values().find(|(own, _)| *own == wanted).map(|(_, value)| value))))
+    }
+
+    /// The row of a key before the commit, or after it.
+    async fn stored(&mut self, key: &[u8], is_after: bool) -> Result<State> {
+        let (table, index, _) = TableKey::parse(key).ok_or_else(damaged)?;
+        let (id, rows) = (TxnId(self.id.0 - u64::from(!is_after)), &mut self.around[usize::from(is_after)]);
+        rows.take_if(|rows| !rows.span.contains(key));
+        let rows = rows.get_or_insert_with(|| IndexRows::new(&self.client, id, TableKey::span(table, index)));
+        Ok(rows.seek(key).await?.map(Vec::from))
+    }
+
+    fn add_row(&mut self, operation: (u64, u32, Origin, Place), is_new: bool, row: Option<&[u8]>) -> Result<()> {
+        let ((time, table, origin, place), Some(row)) = (operation, row) else { return Ok(()) };
+        let phases: &[_] = match place.is_split {
+            true => &[(Phase::Early, place.early()), (Phase::Late, place)],
+            false => &[(Phase::Whole, place)],
+        };
+        for &(phase, Place { slot, depth, number, .. }) in phases {
+            let key = [time, slot, depth, number, table.into()].map(u64::to_be_bytes);
+            let value = Timed::Row { table, origin, phase, is_new, row: row.to_vec() };
+            self.by_time.push(key.as_flattened(), &codec::encode(&value))?;
+        }
+        Ok(())
+    }
+
+    /// Notes the state that a key has during these times, for the watches among them.
+    fn correct(
+        &mut self,
+        key: &[u8],
+        index: IndexKey,
+        times: std::ops::Range<u64>,
+        state: Option<&[u8]>,
+    ) -> Result<()> {
+        for watch in self.watches.get(&index).into_iter().flatten().filter(|watch| times.contains(&watch.time)) {
+            self.by_time
+                .push(&[&watch.prefix(), key].concat(), &codec::encode(&Timed::Correction(state.map(Vec::from))))?;
+        }
+        Ok(())
+    }
+}
+
+fn add_touches(by_key: &mut Sorter, entry: RowEntry) -> Result<()> {
+    let RowEntry { time, table, index, converted_from, touches } = entry;
+    let origin = converted_from.map_or(Origin::Dml, |from| if from == index { Origin::Fill } else { Origin::Rewrite });
+    let prefixes = [converted_from.unwrap_or(index), index].map(|index| TableKey::prefix(table, index));
+    for Touch { side, place, key, overwritten } in touches {
+        let mut push = |is_new: bool, keyed: Keyed| {
+            let key = [&prefixes[usize::from(is_new)][..], &key, &time.to_be_bytes(), &[u8::from(is_new)]].concat();
+            by_key.push(&key, &codec::encode(&keyed))
+        };
+        if side != Side::New {
+            push(false, Keyed::Old(origin, place, overwritten))?;
+        }
+        if side != Side::Old {
+            push(true, Keyed::New(origin, place))?;
+        }
+    }
+    Ok(())
+}
+
+impl Operations {
+    /// Takes the next operation, if it precedes a time.
+    pub async fn next_before(&mut self, end: u64) -> Result<Option<Operation>> {
+        let (mut operation, mut own_key) = (None::<Operation>, Vec::new());
+        while let Some((key, value)) = self.0.current() {
+            let time = { key }.try_get_u64().map_err(|_| damaged())?;
+            if time >= end || operation.is_some() && own_key != key {
+                break;
+            }
+            if let Timed::Row { table, origin, phase, is_new, row } = decode(value)? {
+                key.clone_into(&mut own_key);
+                let Operation { old, new, .. } =
+                    operation.get_or_insert(Operation { time, table, origin, phase, old: None, new: None });
+                *if is_new { new } else { old } = Some(row);
+            }
+            self.0.advance().await?;
+        }
+        Ok(operation)
+    }
+
+    /// The next row that an index has at the time of a watch. `rows` are those of the commit, and all earlier operations are taken.
+    pub async fn next_row(&mut self, rows: &mut IndexRows, watch: Watch) -> Result<Option<Bytes>> {
+        let prefix = watch.prefix();
+        loop {
+            let stored = rows.peek().await?;
+            let Some((key, value)) = self.0.current() else { return rows.next().await };
+            let mut state = None;
+            if *key >= *prefix {
+                let is_next = |key: &&[u8]| stored.as_deref().is_none_or(|stored| *key <= stored);
+                let Some(key) = key.strip_prefix(&prefix[..]).filter(is_next) else { return rows.next().await };
+                let Timed::Correction(corrected) = decode(value)? else { return Err(damaged()) };
+                if stored.as_deref() == Some(key) {
+                    rows.next().await?;
+                }
+                state = corrected;
+            }
+            self.0.advance().await?;
+            if let Some(row) = state {
+                return Ok(Some(row.into()));
+            }
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! The pieces of a transaction's [record](crate::Transaction::record): versions that only a read of changes shows.
+//!
+//! ```text
+//!   written    k·0·tag -> mark | entries           beside the key k, which the transaction writes too
+//!
+//!   Data       k·0·tag -> 90 | tombstone           a search for changes finds the key here
+//!   History    k·0·tag·!90 -> mark | entries       under the tombstone's own ID
+//!              k·0·tag·!40 -> mark | entries       of an earlier commit; its tombstone was overwritten
+//! ```
+//! A piece travels as an ordinary write, so it is committed, recovered and moved as rows are. Every other read takes it for a
+//! tombstone, and it is collected as one.
+//!
+//! Invariant: a piece is never written in place by a large commit, so no undo meets one.
+
+/// The first bytes of a piece. No other value begins so.
+pub const MARK: &[u8] = b"\xff\xff\xff\xff\x02piece";
+/// The last bytes of its key.
+const TAG: &[u8] = b"\xffpiece";
+/// The bytes by which its key is longer than the key that it lies beside.
+pub const SUFFIX_BYTES: usize = size_of::<u32>() + TAG.len();
+
+/// The key of a piece beside `neighbour`.
+pub fn key(neighbour: &[u8], number: u32) -> Vec<u8> {
+    [neighbour, &number.to_be_bytes(), TAG].concat()
+}
+
+/// Whether a key has the form of a piece's. That of a row may have it too, so the answer must not decide what a read returns.
+pub fn has_key_form(key: &[u8]) -> bool {
+    key.len() > SUFFIX_BYTES && key.ends_with(TAG)
+}
+
+/// The key that a piece lies beside; any other key as it is. A split at the key of a piece would part it from its neighbour.
+pub fn neighbour(key: &[u8]) -> &[u8] {
+    if has_key_form(key) { &key[..key.len() - SUFFIX_BYTES] } else { key }
+}
+
+/// Whether a written value is a piece.
+#[inline]
+pub fn is_piece(value: &[u8]) -> bool {
+    matches!(value, [0xff, ..]) && value.starts_with(MARK)
+}
