@@ -160,6 +160,17 @@ impl Connection for Embedded {
     }
 }
 
+/// [`quorate::Rehearsal::copy`], with the results of the query as text.
+pub(crate) async fn rehearse(
+    rehearsal: &mut quorate::Rehearsal,
+    table: (u32, &str),
+    rows: &[u8],
+    query: &str,
+    out: &mut dyn Receive,
+) -> Result<(), SqlError> {
+    rehearsal.copy(table, rows, query, &mut Sink::new(out)).await.map_err(|error| SqlError::of_session(&error))
+}
+
 /// Passes results on as text.
 struct Sink<'a> {
     out: &'a mut dyn Receive,

@@ -23,6 +23,7 @@ mod wire;
 
 pub use address::{Address, is_url};
 pub use column::{Column, Kind};
+pub(crate) use embedded::rehearse;
 pub use embedded::{Embedded, GatewaySource, LocalConnector};
 pub use error::{ErrorKind, SqlError};
 pub use local_node::{LocalNode, NodeFile};

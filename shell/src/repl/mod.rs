@@ -50,6 +50,7 @@ pub use editor::history_file;
 pub use foreign::kind_of_file;
 pub use interactive::interact;
 pub use lex::literal;
+pub(crate) use lex::{Piece, Token, outermost, pieces};
 pub use qualify::qualified;
 pub use run::Stop;
 pub use script::Script;

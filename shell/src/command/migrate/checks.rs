@@ -153,17 +153,19 @@ pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report:
         "once published, tables without a replica identity would refuse UPDATE and DELETE; type this at the source";
     report.list(Level::Blocker, text, remedies);
     // Generated columns are not sent. From version 18 on the source then refuses the write, even with the identity FULL.
-    let condition = format!(
-        "{PUBLISHABLE} AND EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attgenerated <> '' \
-         AND NOT a.attisdropped AND (c.relreplident = 'f' AND {} OR EXISTS (SELECT FROM pg_index i \
+    let sql = format!(
+        "SELECT n.nspname, c.relname, a.attname FROM pg_attribute a, {RELATIONS} AND {PUBLISHABLE} AND a.attrelid = c.oid \
+         AND a.attgenerated <> '' AND NOT a.attisdropped AND (c.relreplident = 'f' AND {} OR EXISTS (SELECT FROM pg_index i \
            WHERE i.indrelid = c.oid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]) \
-           AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END)))",
+           AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END)) ORDER BY 1, 2, 3",
         source.version >= 18
     );
-    let found: BTreeSet<Name> = source.session.names(&condition).await?;
-    let text = "a generated column in the replica identity of these tables would make UPDATE and DELETE fail; \
-        choose a unique index without one, with ALTER TABLE ... REPLICA IDENTITY USING INDEX";
-    report.list(Level::Blocker, text, found.intersection(tables));
+    let found = source.session.rows(&sql).await?.into_iter().filter_map(|[schema, name, column]: [String; 3]| {
+        Some(Name::new(schema, name)).filter(|table| tables.contains(table)).map(|table| table.column(&column))
+    });
+    let text = "the source would not send these generated columns of replica identities, so UPDATE and DELETE would fail; \
+        choose a unique index without them, with ALTER TABLE ... REPLICA IDENTITY USING INDEX";
+    report.list(Level::Blocker, text, found);
     let condition = format!(
         "EXISTS (SELECT FROM pg_partitioned_table p, unnest(p.partclass::oid[]) AS key (class) \
          JOIN pg_opclass o ON o.oid = key.class JOIN pg_type t ON t.oid = o.opcintype \
@@ -182,8 +184,13 @@ pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report:
 }
 
 /// Looks for rows that Quorate cannot store. This reads the tables that have values out of line, but unpacks only
-/// large values.
-pub(super) async fn large_rows(source: &mut Source, tables: &BTreeSet<Name>, report: &mut Report) -> Result<(), Error> {
+/// large values. Returns the tables that have none.
+pub(super) async fn large_rows(
+    source: &mut Source,
+    tables: &BTreeSet<Name>,
+    report: &mut Report,
+) -> Result<BTreeSet<Name>, Error> {
+    let mut fitting = tables.clone();
     let sql = format!(
         "SELECT n.nspname, c.relname, a.attname, a.atttypid IN ('text'::regtype, 'varchar'::regtype, 'bytea'::regtype) \
          FROM pg_attribute a, {RELATIONS} AND {PUBLISHABLE} AND a.attrelid = c.oid AND a.attlen = -1 \
@@ -214,6 +221,7 @@ pub(super) async fn large_rows(source: &mut Source, tables: &BTreeSet<Name>, rep
             [rows, _] => (Level::Blocker, "rows have more than 7 MiB; divide their values", rows),
         };
         report.add(level, text, [format!("{table}: {}", counted(rows, "row"))]);
+        fitting.remove(table);
     }
-    Ok(())
+    Ok(fitting)
 }

@@ -2,12 +2,14 @@
 
 use super::super::Context;
 use super::super::units::counted;
+use super::columns::{self, Column};
+use super::differences::{Cause, Differences};
 use super::progress::Progress;
 use super::source::Session;
-use super::sql::{self, Name, identifier, number};
+use super::sql::{Name, identifier, number};
 use super::stop::Stop;
 use super::target::Target;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 #[derive(Default)]
 pub(super) struct Compared {
@@ -17,26 +19,23 @@ pub(super) struct Compared {
     pub(super) differences: Vec<String>,
 }
 
-/// Compares the source at the snapshot of its session with the target as of the ID `at`.
+/// Compares the source at the snapshot of its session with the target as of the ID `at`, except for the columns whose
+/// values are agreed to differ.
 pub(super) async fn tables(
     context: &Context,
     source: &mut Session,
     target: &mut Target,
     at: u64,
     tables: &BTreeSet<Name>,
+    agreed: &Differences,
 ) -> Result<Compared, Stop> {
-    let mut columns: BTreeMap<Name, Vec<String>> = BTreeMap::new();
-    let vectors: BTreeSet<[String; 3]> = source.rows(&sql::vector_columns()).await?.into_iter().collect();
-    for found in source.rows(&sql::columns()).await? {
-        let is_vector = vectors.contains(&found);
-        let [schema, name, column] = found;
-        let value = if is_vector { without_negative_zeros(&column) } else { identifier(&column) };
-        columns.entry(Name::new(schema, name)).or_default().push(value);
-    }
+    let columns = columns::read(source).await?;
     let (mut compared, mut progress) = (Compared::default(), Progress::new(context, "compare"));
     for (done, table) in tables.iter().enumerate() {
         progress.show(done as u64, tables.len() as u64, &format!("{done} of {} tables; {table}", tables.len()));
-        let sql = summary(table, columns.get(table).map_or(&[], Vec::as_slice));
+        let is_compared = |column: &&Column| !agreed.is_agreed(Cause::Values, &table.column(&column.name));
+        let values = Vec::from_iter(columns.get(table).into_iter().flatten().filter(is_compared).map(value));
+        let sql = format!("SELECT count(*), {} FROM ONLY {}", checksum(&values.join(", ")), table.sql());
         let past = format!("{sql} AS OF SYSTEM TIME {at}");
         let (expected, found) = tokio::join!(source.row(&sql), target.row(&past));
         let [rows, checksum] = expected?;
@@ -57,14 +56,47 @@ pub(super) async fn tables(
     Ok(compared)
 }
 
-/// The text of a column of vectors with 0 for each -0, as the target stores it. Rounding to a `halfvec` makes many.
-fn without_negative_zeros(column: &str) -> String {
-    format!("replace(replace({}::text, '-0,', '0,'), '-0]', '0]')", identifier(column))
+/// Compares each column whose values may come out otherwise at the target, while neither side changes.
+pub(super) async fn delicate_columns(
+    context: &Context,
+    source: &mut Session,
+    target: &mut Target,
+    tables: &BTreeSet<Name>,
+    differences: &mut Differences,
+) -> Result<(), Stop> {
+    let (all, mut progress) = (columns::read(source).await?, Progress::new(context, "compare"));
+    for (done, table) in tables.iter().enumerate() {
+        let is_open = |it: &&Column| it.is_delicate() && !differences.is_agreed(Cause::Values, &table.column(&it.name));
+        let columns = Vec::from_iter(all.get(table).into_iter().flatten().filter(is_open));
+        if columns.is_empty() {
+            continue;
+        }
+        progress.show(done as u64, tables.len() as u64, &format!("{done} of {} tables; {table}", tables.len()));
+        let sums = Vec::from_iter(columns.iter().map(|column| checksum(&value(column)))).join(", ");
+        let sql =
+            format!("SELECT unnest(sums) FROM (SELECT ARRAY[count(*), {sums}] FROM ONLY {}) t (sums)", table.sql());
+        let (expected, found) = tokio::join!(source.rows::<1>(&sql), target.rows::<1>(&sql));
+        let (expected, found) = (expected?, found?);
+        // Missing rows are no matter of columns, and the comparison of all tables names them.
+        if expected.first() == found.first() {
+            let pairs = columns.iter().zip(expected.iter().zip(&found).skip(1));
+            for (column, _) in pairs.filter(|(_, (expected, found))| expected != found) {
+                differences.add(Cause::Values, table.column(&column.name), "");
+            }
+        }
+    }
+    Ok(())
 }
 
-/// The query for the count and the checksum. The sum of the rows' hashes does not depend on their order, and unlike
+/// The value of a column; for vectors, its text with 0 for each -0, as the target stores it. Rounding to a `halfvec` makes many.
+fn value(column: &Column) -> String {
+    let name = identifier(&column.name);
+    if column.has_vectors { format!("replace(replace({name}::text, '-0,', '0,'), '-0]', '0]')") } else { name }
+}
+
+/// The checksum of a list of values over all rows. The sum of the rows' hashes does not depend on their order, and unlike
 /// XOR it tells two equal rows from none.
-fn summary(table: &Name, columns: &[String]) -> String {
-    let hash = format!("encode(sha256(convert_to(ROW({})::text, 'UTF8')), 'hex')", columns.join(", "));
-    format!("SELECT count(*), sum(('x' || substr({hash}, 1, 15))::bit(60)::int8) FROM ONLY {}", table.sql())
+fn checksum(values: &str) -> String {
+    let hash = format!("encode(sha256(convert_to(ROW({values})::text, 'UTF8')), 'hex')");
+    format!("sum(('x' || substr({hash}, 1, 15))::bit(60)::int8)")
 }

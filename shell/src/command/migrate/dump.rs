@@ -1,8 +1,10 @@
 //! The source's schema as pg_dump writes it, statement by statement.
 
 use super::source::Source;
-use crate::repl::{dumped_statements, up_to_first_string};
+use super::sql::identifier;
+use crate::repl::{Token, dumped_statements, outermost, up_to_first_string};
 use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
 use std::process::{Command, Output, Stdio};
 
 /// Characters of a statement that a report shows.
@@ -45,21 +47,53 @@ impl Statement {
         format!("{hash} {}", self.shown())
     }
 
+    /// Replaces roles where it names them as owners, grantees or the subjects of a policy.
+    pub(super) fn rename_roles(&mut self, names: &BTreeMap<String, String>) {
+        const STARTS: [&str; 5] =
+            ["GRANT ", "REVOKE ", "ALTER DEFAULT PRIVILEGES ", "CREATE POLICY ", "SET SESSION AUTHORIZATION "];
+        let sql = &self.sql;
+        if names.is_empty() || !self.sets_owner() && !STARTS.iter().any(|start| sql.starts_with(start)) {
+            return;
+        }
+        let (mut renamed, mut done, mut is_role, mut was_role) = (String::new(), 0, false, false);
+        for piece in outermost(sql) {
+            let text = piece.text(sql);
+            if let Some(name) = names.get(&unquoted(text)).filter(|_| is_role && piece.token != Token::Text) {
+                renamed.extend([&sql[done..piece.start], &identifier(name)]);
+                done = piece.end;
+            }
+            // pg_dump writes keywords in capitals, and names never.
+            let begins_list = ["TO", "FROM", "ROLE", "BY", "AUTHORIZATION"].contains(&text);
+            (is_role, was_role) = (begins_list || was_role && text == ",", is_role);
+        }
+        self.sql = renamed + &sql[done..];
+    }
+
+    pub(super) fn sets_owner(&self) -> bool {
+        self.sql.starts_with("ALTER ") && outermost(&self.sql).any(|piece| piece.text(&self.sql) == "OWNER")
+    }
+
     /// Whether it only prepares the session.
     pub(super) fn is_setting(&self) -> bool {
         self.sql.starts_with("SET ") || self.sql.starts_with("SELECT pg_catalog.set_config(")
     }
 }
 
+/// A name as pg_dump or a routine writes it, without its quotes.
+pub(super) fn unquoted(text: &str) -> String {
+    let inner = text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+    inner.map_or_else(|| text.to_ascii_lowercase(), |inner| inner.replace("\"\"", "\""))
+}
+
 /// Takes out the statements that must wait until all rows have moved. Old rows may break a `NOT VALID` constraint, and a
 /// trigger that fires for replicas would repeat at the target what it has done at the source. They may change during
 /// the move, so the release takes them from a new dump.
-pub(super) fn take_late(statements: &mut Vec<String>) -> Vec<String> {
+pub(super) fn take_late(statements: &mut Vec<Statement>) -> Vec<Statement> {
     // A table's setting passes to its partitions, so all settings keep their order.
     const FIRINGS: [&str; 4] =
         [" ENABLE ALWAYS TRIGGER ", " ENABLE REPLICA TRIGGER ", " ENABLE TRIGGER ", " DISABLE TRIGGER "];
     let mut was_late = false;
-    let is_late = |sql: &mut String| {
+    let is_late = |Statement { sql, .. }: &mut Statement| {
         let sets_firing = FIRINGS.iter().any(|words| up_to_first_string(sql).contains(words));
         was_late = sql.starts_with("ALTER ") && (sets_firing || sql.ends_with(" NOT VALID;"))
             || was_late && sql.starts_with("COMMENT ON CONSTRAINT ");
@@ -114,6 +148,22 @@ fn major(version: &str) -> Option<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_roles_are_renamed() {
+        let names = BTreeMap::from([("a".to_owned(), "b".to_owned())]);
+        for sql in [
+            "ALTER TABLE a.a OWNER TO ?;",
+            "GRANT SELECT(a) ON TABLE a.a TO ? WITH GRANT OPTION;",
+            "ALTER DEFAULT PRIVILEGES FOR ROLE ? IN SCHEMA a REVOKE ALL ON TABLES FROM ?;",
+            "CREATE POLICY a ON a.a TO c, ?, d USING ((a IN (SELECT a FROM a)));",
+            "CREATE VIEW a.a AS SELECT a FROM a;",
+        ] {
+            let mut statement = Statement { sql: sql.replace('?', "a"), is_watched: true };
+            statement.rename_roles(&names);
+            assert_eq!(statement.sql, sql.replace('?', "\"b\""));
+        }
+    }
 
     #[test]
     fn a_statement_is_shown_without_its_strings() {

@@ -1,24 +1,26 @@
 //! Ends a move: the switch of the writers, then the proof that nothing is missing.
 //!
 //! ```text
-//!   source   lock out writers ─► marker ──────────────────────────────► compare at the locks' snapshot ─► unlock
+//!   source   lock out writers ─► marker ─► differences ───────────────► compare at the locks' snapshot ─► unlock
 //!   target                       applied ─► disable, sequences, way back ─► RELEASE ─► compare at the release's ID
 //! ```
 //! Until the release is stored, another run starts over. After it, another run only compares and removes.
 
 use super::super::Context;
 use super::super::units::counted;
+use super::answers::{self, Sides};
+use super::differences::Differences;
 use super::progress::{Progress, await_marker};
 use super::report::{Level, Report, say};
 use super::source::{Session, Source};
-use super::sql::{Name, SEQUENCE, columns, number, only, some};
+use super::sql::{Name, SEQUENCE, columns, number, some};
 use super::start::{expect_slot, has_publication, refresh_views};
 use super::state::{Fact, State};
 use super::stop::{Stop, is_passing};
 use super::target::Target;
-use super::{MigrateArgs, compare, dump, left_out, plan, remove, writers};
+use super::{MigrateArgs, compare, dump, left_out, plan, remove, way_back, writers};
 use crate::client::SqlError;
-use crate::render::{harmless, quoted};
+use crate::render::harmless;
 use crate::repl::{literal, up_to_first_string};
 use crate::terminal::tell;
 use std::collections::BTreeSet;
@@ -29,8 +31,6 @@ use tokio::time::{Instant, sleep_until};
 const QUIET: Duration = Duration::from_secs(1);
 /// Sequences for one statement.
 const BATCH: usize = 250;
-/// The publication at the target, for a subscriber at the source.
-const WAY_BACK: &str = "quorate_back";
 
 pub(super) async fn finish(
     context: &Context,
@@ -51,9 +51,10 @@ pub(super) async fn finish(
             state.add(target, Fact::Ended, ["finished".to_owned()]).await?;
         }
     }
+    let advice = way_back::prepare_source(source, &state).await?;
     remove::remove(source, target, &state).await?;
     say("The move is finished. Its subscription, slot and publication are removed.")?;
-    Ok(way_back_advice(&state).map_or(Ok(()), |advice| say(&advice))?)
+    Ok(advice.map_or(Ok(()), |advice| say(&advice))?)
 }
 
 async fn switch_and_compare(
@@ -88,7 +89,7 @@ async fn switch_and_compare(
     let locker = snapshot.process_id();
     let settle = async {
         writers::lock_out(&mut snapshot, &tables).await?;
-        if was_released { Ok(Vec::new()) } else { drain(context, args, source, target, state).await }
+        if was_released { Ok(Vec::new()) } else { drain(context, args, source, target, state, &tables).await }
     };
     let settled = tokio::select! {
         writers = writers::watch(&mut watcher) => Err(writers?),
@@ -159,40 +160,58 @@ async fn prepare(
     // Without a change of a row, the subscription does not notice a new column.
     let present: BTreeSet<[String; 3]> = target.rows(&columns()).await?.into_iter().collect();
     let absent = source.session.rows(&columns()).await?.into_iter().filter(|column| !present.contains(column));
-    let absent = absent.map(|[schema, name, column]| (Name::new(schema, name), quoted(&column)));
+    let absent = absent.map(|[schema, name, column]| (Name::new(schema, name), column));
     let absent: Vec<String> =
-        absent.filter(|(table, _)| tables.contains(table)).map(|(table, column)| format!("{table}.{column}")).collect();
+        absent.filter(|(table, _)| tables.contains(table)).map(|(table, column)| table.column(&column)).collect();
     if !absent.is_empty() {
         let message = format!("the source has columns that the target lacks: {}", some(absent));
         return Err(Stop::check_failed(message, "Add them at the target, with the same defaults."));
+    }
+    if args.way_back {
+        let mut report = Report::default();
+        way_back::check(source, tables, Level::Loss, &mut report).await?;
+        report.print()?;
+        if report.count(Level::Loss) > 0 && !args.accept_losses {
+            let hint = "Remove the causes on both sides and add --accept-ddl, or add --accept-losses. \
+                The target still follows the source.";
+            return Err(Stop::check_failed("the source could not follow all changes of the target", hint));
+        }
     }
     Ok(())
 }
 
 /// Takes back the steps towards a release that was not stored.
 pub(super) async fn follow_again(target: &mut Target, state: &mut State) -> Result<(), SqlError> {
-    undo_way_back(target, state).await?;
+    way_back::undo(target, state).await?;
     target.alter_subscription("ENABLE").await
 }
 
-/// Waits for the source's last commit, and looks for changes of its schema meanwhile. Returns the statements that have
-/// waited for the release.
+/// Waits for the source's last commit, and looks for changes of its schema and for new differences. Returns the statements
+/// that have waited for the release.
 async fn drain(
     context: &Context,
     args: &MigrateArgs,
     source: &mut Source,
     target: &mut Target,
-    state: &State,
+    state: &mut State,
+    tables: &BTreeSet<Name>,
 ) -> Result<Vec<String>, Stop> {
     let quiet_at = Instant::now() + QUIET;
     let schema = dump::schema(source);
     await_marker(&mut Progress::new(context, "last commit"), source, target).await?;
-    let schema = schema.await.map_err(|why| Stop::failed(why, "The target still follows the source."))?;
+    let mut schema = schema.await.map_err(|why| Stop::failed(why, "The target still follows the source."))?;
     if !args.accept_ddl {
         expect_same(state, &plan::fingerprints(source, &schema).await?)?;
     }
+    let mut differences = Differences::agreed_in(state);
+    compare::delicate_columns(context, &mut source.session, target, tables, &mut differences).await?;
+    // Answers are asked only to get the user's consent, and that reads the source's text while writers wait.
+    if !args.accept_losses {
+        answers::check(context, &mut source.session, &mut Sides(vec![target]), tables, &mut differences).await?;
+    }
+    differences.review(target, state, args.accept_losses).await?;
     sleep_until(quiet_at).await;
-    Ok(dump::take_late(&mut schema.into_iter().map(|statement| statement.sql).collect()))
+    Ok(dump::take_late(&mut schema).into_iter().map(|statement| statement.sql).collect())
 }
 
 fn expect_same(state: &State, fingerprints: &[String]) -> Result<(), Stop> {
@@ -224,12 +243,7 @@ async fn detach(
     target.alter_subscription("DISABLE").await?;
     copy_sequences(source, target).await?;
     if args.way_back {
-        // The slot begins behind the last row from the source, and before the first write of an application.
-        let slot = way_back_slot(target).await?;
-        state.add(target, Fact::WayBack, [slot.clone()]).await?;
-        let list = if tables.is_empty() { String::new() } else { format!(" FOR TABLE {}", only(tables)) };
-        target.run(&format!("CREATE PUBLICATION {WAY_BACK}{list}")).await?;
-        target.run(&format!("SELECT pg_create_logical_replication_slot({}, 'pgoutput')", literal(&slot))).await?;
+        way_back::open(source, target, state, tables).await?;
     }
     Ok(())
 }
@@ -286,12 +300,18 @@ async fn compare_all(
     tables: &BTreeSet<Name>,
 ) -> Result<(), Stop> {
     let id = state.get(Fact::Released).map_or(0, |id| number(id));
-    let compared = compare::tables(context, snapshot, target, id, tables).await?;
+    let compared = compare::tables(context, snapshot, target, id, tables, &Differences::agreed_in(state)).await?;
     if compared.differences.is_empty() {
         let (tables, rows) = (counted(tables.len() as u64, "table"), counted(compared.rows, "row"));
         say(&format!("Compared {tables} with {rows}: all are equal."))?;
         if state.has(Fact::LeftOut) {
             say(&format!("Left at the source, as agreed: {}.", some(BTreeSet::from_iter(state.all(Fact::LeftOut)))))?;
+        }
+        if state.has(Fact::Differs) {
+            say(&format!(
+                "Different at the target, as agreed: {}.",
+                some(BTreeSet::from_iter(state.all(Fact::Differs)))
+            ))?;
         }
         return Ok(());
     }
@@ -303,35 +323,4 @@ async fn compare_all(
          since the source keeps its log until then."
     );
     Err(Stop::check_failed(message, hint))
-}
-
-/// Slots belong to the whole cluster, so the name tells the database.
-async fn way_back_slot(target: &mut Target) -> Result<String, SqlError> {
-    let sql = "SELECT CASE WHEN datname ~ '^[a-z0-9_]{1,40}$' THEN datname::text ELSE oid::text END \
-        FROM pg_database WHERE datname = current_database()";
-    let [database] = target.row(sql).await?;
-    Ok(format!("{WAY_BACK}_{database}"))
-}
-
-/// Removes a way back that was made before a release: it would return the rows that still come from the source.
-pub(super) async fn undo_way_back(target: &mut Target, state: &mut State) -> Result<(), SqlError> {
-    let Some(slot) = state.get(Fact::WayBack).filter(|_| !state.has(Fact::Released)) else { return Ok(()) };
-    let sql = format!(
-        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots \
-         WHERE slot_name = {} AND database = current_database()",
-        literal(slot)
-    );
-    target.run(&sql).await?;
-    target.run(&format!("DROP PUBLICATION IF EXISTS {WAY_BACK}")).await?;
-    state.forget(target, Fact::WayBack).await
-}
-
-/// The statement with which the source takes the way back, if there is one.
-pub(super) fn way_back_advice(state: &State) -> Option<String> {
-    let slot = literal(state.get(Fact::WayBack)?);
-    Some(format!(
-        "The target keeps its changes for the way back. Type this at the source, with the target's URL:\n    \
-         CREATE SUBSCRIPTION {WAY_BACK} CONNECTION '...' PUBLICATION {WAY_BACK}\n        \
-         WITH (copy_data = false, create_slot = false, slot_name = {slot});"
-    ))
 }

@@ -1,9 +1,10 @@
 //! `quorate migrate`: moves a database of PostgreSQL while it runs.
 //!
 //! ```text
-//!   plan     checks of both sides; roles and pg_dump's schema, tried in memory (dump, roles, trial) ─► report
+//!   plan     checks of both sides; roles and pg_dump's schema (roles, namesakes, dump), tried in memory (trial, refusals)
+//!            with rows (samples); questions that both sides must answer alike (answers) ─► report
 //!   start    roles and schema in one transaction ─► publication ─► subscription ─► progress, until it has caught up
-//!   finish   lock out the writers ─► wait for a marker ─► sequences ─► RELEASE ─► compare ─► remove
+//!   finish   lock out the writers ─► wait for a marker ─► differences ─► sequences, way back ─► RELEASE ─► compare ─► remove
 //!   remove   subscription ─► slot ─► publication ─► state
 //! ```
 //! The rows travel through a subscription, so the command need not run meanwhile. Each step looks at both databases,
@@ -11,21 +12,28 @@
 //! starts the run again.
 //!
 //! Invariant: nothing is changed on either side before the report allows it.
-//! Invariant: the source gains a publication and a slot; its tables are never altered.
+//! Invariant: the source gains a publication, a slot and, for a way back, some operators; its tables are never altered.
+//! Invariant: no role can do more at the target than at the source.
 //! Invariant: after the release, the command writes no sequence and applies no row at the target.
 //! Invariant: no password is shown, or passed to a program as an argument.
 
+mod answers;
 mod capacity;
 mod checks;
+mod columns;
 mod compare;
+mod differences;
 mod dump;
 mod finish;
 mod left_out;
+mod namesakes;
 mod plan;
 mod progress;
+mod refusals;
 mod remove;
 mod report;
 mod roles;
+mod samples;
 mod source;
 mod sql;
 mod start;
@@ -33,6 +41,7 @@ mod state;
 mod stop;
 mod target;
 mod trial;
+mod way_back;
 mod writers;
 
 use super::sql::Opened;
@@ -71,6 +80,9 @@ pub(crate) struct MigrateArgs {
     /// Only report what will not carry over
     #[arg(long, group = "step")]
     check: bool,
+    /// List every object in the report, which otherwise fits a screen
+    #[arg(long, conflicts_with_all = ["finish", "abandon"])]
+    all: bool,
     /// Begin or finish although the report lists losses
     #[arg(long, conflicts_with = "abandon")]
     accept_losses: bool,

@@ -1,24 +1,45 @@
 //! Looks at both sides, changes neither, and says what a move would do.
 
 use super::super::Context;
+use super::super::local::Alone;
 use super::super::units::counted;
+use super::answers::{self, Sides};
+use super::differences::Differences;
 use super::dump::{self, Statement};
+use super::namesakes::Namesakes;
 use super::report::{Level, Report};
 use super::roles::{Roles, assignment};
 use super::source::{NAME, Source};
-use super::sql::{PUBLISHABLE, RELATIONS, number, some};
+use super::sql::{Name, PUBLISHABLE, RANGES_IN_A_LANGUAGE, RELATIONS, SEQUENCE, number, some};
 use super::stop::{Stop, is_passing};
 use super::target::Target;
-use super::trial::{self, Accepted, Stage};
-use super::{capacity, checks, left_out};
+use super::trial::{Stage, Trial};
+use super::{capacity, checks, left_out, samples, way_back};
+use crate::client::SqlError;
 use crate::render::quoted;
 use crate::repl::literal;
 use indicatif::HumanBytes;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// The provider and the locale of the current database. PostgreSQL 17 has renamed the column of the latter.
 const LOCALE: &str = "SELECT datlocprovider, coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', \
     datcollate) FROM pg_database d WHERE datname = current_database()";
+
+/// The cluster version from which ranges of text follow their collation, and roles have the limits of PostgreSQL 16.
+const NEWER_SCHEMAS: u64 = 6;
+
+/// The part of a database that Quorate takes.
+#[derive(Default)]
+pub(super) struct Accepted {
+    /// Without those that wait for the release.
+    pub(super) statements: Vec<Statement>,
+    pub(super) tables: BTreeSet<Name>,
+    sequences: BTreeSet<Name>,
+    /// Empty if the locale is refused.
+    pub(super) locale: String,
+    pub(super) differences: Differences,
+}
 
 pub(super) struct Plan {
     pub(super) heading: String,
@@ -43,30 +64,42 @@ impl Plan {
         check_target(target, &mut report).await?;
         check_defaults(source, &target.database, &mut report).await?;
         let locale = locale(source, target, &mut report).await?;
-        let existing: BTreeSet<String> =
-            target.rows("SELECT rolname FROM pg_roles").await?.into_iter().map(|[name]| name).collect();
-        let roles = Roles::read(source, &existing, &target.database).await?;
+        let [version] = target.row("SELECT current_setting('cluster_version')").await?;
+        let is_older = number(&version) < NEWER_SCHEMAS;
+        let namesakes = Namesakes::find(source, target, !is_older, &mut report).await?;
+        let roles = Roles::read(source, &namesakes, &target.database).await?;
         report_roles(&roles, &mut report);
+        if is_older {
+            let text = format!("these need cluster version {NEWER_SCHEMAS}, and the target has {version}; upgrade it");
+            report.list(Level::Blocker, &text, roles.limited.iter().map(|role| format!("role {}", quoted(role))));
+            report.list(Level::Blocker, &text, source.session.names::<Vec<_>>(RANGES_IN_A_LANGUAGE).await?);
+        }
 
         let mut tables = source.tables().await?;
         let count = counted(tables.len() as u64, "table");
         let (mut accepted, mut fingerprints) = (Accepted::default(), Vec::new());
         match schema.await {
-            Ok(schema) => {
+            Ok(mut schema) => {
                 fingerprints = self::fingerprints(source, &schema).await?;
-                let statements: Vec<Statement> = roles.statements.into_iter().chain(schema).collect();
-                let stage = Stage { database: &target.database, locale: &locale, roles: &existing };
-                let bar = context.bar("check").with_finish(indicatif::ProgressFinish::AndClear);
-                accepted = trial::run(stage, &statements, &bar, &mut report).await?;
-                let refused = tables.difference(&accepted.tables);
-                report.list(Level::Loss, "these tables are refused, so their rows do not move", refused);
+                namesakes.apply(&mut schema, &mut report);
+                let statements = roles.statements.into_iter().chain(schema).collect();
+                let node = Arc::new(Alone::open(None).await.map_err(|error| SqlError::of_session(&error))?);
+                let tried = async {
+                    let stage = Stage { database: &target.database, locale: &locale, roles: &namesakes };
+                    let trial = Trial::open(node.clone(), stage, &mut report).await?;
+                    rehearse(context, source, target, trial, statements, &mut report).await
+                };
+                let tried = tried.await;
+                node.close().await.map_err(|error| SqlError::of_session(&error))?;
+                accepted = tried?;
                 tables.retain(|table| accepted.tables.contains(table));
             }
-            Err(why) => report.add(Level::Blocker, why, []),
+            Err(why) => {
+                report.add(Level::Blocker, why, []);
+                checks::tables(source, &tables, &mut report).await?;
+            }
         }
-        if checks::tables(source, &tables, &mut report).await? {
-            checks::large_rows(source, &tables, &mut report).await?;
-        }
+        way_back::check(source, &tables, Level::Note, &mut report).await?;
         capacity::check(source, target, &tables, &mut report).await?;
         let sql = format!("SELECT sum(pg_table_size(c.oid)) FROM {RELATIONS} AND {PUBLISHABLE}");
         let [bytes] = source.session.row(&sql).await?;
@@ -77,10 +110,44 @@ impl Plan {
     }
 }
 
+/// Goes through the steps of a move in their order: the schema, the rows, and the statements that wait for those.
+async fn rehearse(
+    context: &Context,
+    source: &mut Source,
+    target: &mut Target,
+    mut trial: Trial,
+    mut statements: Vec<Statement>,
+    report: &mut Report,
+) -> Result<Accepted, Stop> {
+    let bar = context.bar("check").with_finish(indicatif::ProgressFinish::AndClear);
+    let late = dump::take_late(&mut statements);
+    bar.set_length(statements.len() as u64);
+    let statements = trial.run(statements, &bar, report).await?;
+    trial.check_bodies(&statements, report).await?;
+    bar.finish_and_clear();
+
+    let (tables, sequences) = (trial.scratch.tables().await?, trial.scratch.names(SEQUENCE).await?);
+    let (moving, refused): (BTreeSet<Name>, BTreeSet<Name>) =
+        source.tables().await?.into_iter().partition(|table| tables.contains(table));
+    report.list(Level::Loss, "these tables are refused, so their rows do not move", refused);
+    let mut differences = Differences::default();
+    if checks::tables(source, &moving, report).await? {
+        let fitting = checks::large_rows(source, &moving, report).await?;
+        samples::check(context, source, &mut trial, &fitting, &mut differences, report).await?;
+        // A database that exists may have other rules than a new one.
+        let mut sides = Sides(target.exists.then_some(target).into_iter().chain([&mut trial.scratch]).collect());
+        answers::check(context, &mut source.session, &mut sides, &moving, &mut differences).await?;
+    }
+    differences.report(report);
+    trial.run(late, &bar, report).await?;
+    trial.refusals.report(report);
+    Ok(Accepted { statements, tables, sequences, locale: trial.locale, differences })
+}
+
 /// The fingerprints of the source's roles and schema, which do not depend on the target.
 pub(super) async fn fingerprints(source: &mut Source, schema: &[Statement]) -> Result<Vec<String>, Stop> {
     let database = source.database().to_owned();
-    let roles = Roles::read(source, &BTreeSet::new(), &database).await?;
+    let roles = Roles::read(source, &Namesakes::default(), &database).await?;
     let watched = roles.statements.iter().chain(schema).filter(|statement| statement.is_watched);
     Ok(watched.map(Statement::fingerprint).collect())
 }

@@ -1,11 +1,11 @@
 //! Removes what a move has made, after it is finished or when it is given up.
 
 use super::super::Context;
-use super::finish::{undo_way_back, way_back_advice};
 use super::source::{NAME, Source};
 use super::state::{Fact, State};
 use super::stop::Stop;
 use super::target::Target;
+use super::way_back;
 use crate::render::harmless;
 use crate::repl::literal;
 use std::time::Duration;
@@ -27,10 +27,11 @@ pub(super) async fn abandon(context: &Context, source: &mut Source, target: &mut
     if !state.has(Fact::Ended) {
         state.add(target, Fact::Ended, ["abandoned".to_owned()]).await?;
     }
-    undo_way_back(target, &mut state).await?;
+    way_back::undo(target, &mut state).await?;
+    let advice = way_back::prepare_source(source, &state).await?;
     remove(source, target, &state).await?;
     context.note("The move is given up. The source is as before; the target keeps its tables and roles.");
-    if let Some(advice) = way_back_advice(&state) {
+    if let Some(advice) = advice {
         context.note(&harmless(&advice));
     }
     Ok(())

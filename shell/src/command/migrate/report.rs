@@ -5,6 +5,9 @@ use crate::exit::Failure;
 use crate::render::harmless;
 use std::io::{self, Write as _};
 
+/// The lines for findings on a screen, which has a heading and a verdict too.
+const SCREEN: usize = 30;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Level {
     /// The move cannot begin.
@@ -13,6 +16,16 @@ pub(super) enum Level {
     Loss,
     /// The user should know it.
     Note,
+}
+
+impl Level {
+    fn word(self) -> &'static str {
+        match self {
+            Level::Blocker => "blocker",
+            Level::Loss => "loss",
+            Level::Note => "note",
+        }
+    }
 }
 
 struct Finding {
@@ -57,15 +70,50 @@ impl Report {
         format!("{blockers}, {losses} {}, {notes}", if losses == 1 { "loss" } else { "losses" })
     }
 
-    /// Prints the findings, the gravest last: that is where a terminal leaves the reader.
+    /// Prints all findings whole.
     pub(super) fn print(&self) -> Result<(), Failure> {
-        for (level, word) in [(Level::Note, "note"), (Level::Loss, "loss"), (Level::Blocker, "blocker")] {
-            for finding in self.findings.iter().filter(|finding| finding.level == level) {
-                say(&format!("{word}: {}", finding.text))?;
-                finding.lines.iter().try_for_each(|line| say(&format!("    {line}")))?;
+        self.lines(usize::MAX).iter().try_for_each(|line| say(line))
+    }
+
+    /// Prints as much as fits a screen.
+    pub(super) fn print_briefly(&self) -> Result<(), Failure> {
+        self.lines(SCREEN).iter().try_for_each(|line| say(line))
+    }
+
+    /// The gravest findings get the room first: each its text and one of its lines, then further lines in turns. They
+    /// come last, where a terminal leaves the reader.
+    fn lines(&self, mut room: usize) -> Vec<String> {
+        let of = |level| self.findings.iter().filter(move |finding| finding.level == level);
+        let mut shown: Vec<(&Finding, usize)> = Vec::new();
+        for finding in [Level::Blocker, Level::Loss, Level::Note].into_iter().flat_map(of) {
+            let lines = finding.lines.len().min(1);
+            let Some(rest) = room.checked_sub(1 + lines) else { break };
+            shown.push((finding, lines));
+            room = rest;
+        }
+        let is_cut = |(finding, lines): &(&Finding, usize)| *lines < finding.lines.len();
+        while room > 0 && shown.iter().any(is_cut) {
+            for (_, lines) in shown.iter_mut().filter(|entry| is_cut(entry)).take(room) {
+                *lines += 1;
+                room -= 1;
             }
         }
-        Ok(())
+        let mut text = Vec::new();
+        for level in [Level::Note, Level::Loss, Level::Blocker] {
+            for (finding, lines) in shown.iter().filter(|(finding, _)| finding.level == level) {
+                text.push(format!("{}: {}", level.word(), finding.text));
+                text.extend(finding.lines[..*lines].iter().map(|line| format!("    {line}")));
+                if let Some(last) = text.last_mut().filter(|_| *lines < finding.lines.len()) {
+                    *last = format!("{last}    (and {} more)", finding.lines.len() - lines);
+                }
+            }
+        }
+        match self.findings.len() - shown.len() {
+            0 if !shown.iter().any(is_cut) => {}
+            0 => text.push("--all shows every line.".to_owned()),
+            more => text.push(format!("--all shows every line, and {}.", counted(more as u64, "further finding"))),
+        }
+        text
     }
 }
 
@@ -73,4 +121,27 @@ impl Report {
 pub(super) fn say(line: &str) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     Ok(writeln!(out, "{}", harmless(line)).and_then(|()| out.flush())?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_gravest_findings_get_the_room() {
+        let mut report = Report::default();
+        report.list(Level::Note, "n", ["x"]);
+        report.list(Level::Loss, "l", 1..=9);
+        report.list(Level::Blocker, "b", ["y"]);
+        let (loss, blocker) = (["loss: l", "    1", "    2    (and 7 more)"], ["blocker: b", "    y"]);
+        assert_eq!(
+            report.lines(5),
+            [&loss[..], &blocker, &["--all shows every line, and 1 further finding."]].concat()
+        );
+        assert_eq!(
+            report.lines(7),
+            [&["note: n", "    x"][..], &loss, &blocker, &["--all shows every line."]].concat()
+        );
+        assert_eq!(report.lines(14), report.lines(usize::MAX));
+    }
 }

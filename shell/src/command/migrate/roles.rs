@@ -1,6 +1,7 @@
 //! The statements for what pg_dump leaves to other programs: roles, and the owner, rights and settings of the database.
 
 use super::dump::Statement;
+use super::namesakes::Namesakes;
 use super::source::Source;
 use super::sql::identifier;
 use crate::render::quoted;
@@ -10,7 +11,9 @@ use std::collections::BTreeSet;
 
 /// Settings whose values are lists of names, each of which `SET` takes as a string of its own.
 const LISTS: [&str; 4] = ["search_path", "temp_tablespaces", "session_preload_libraries", "local_preload_libraries"];
-const ATTRIBUTES: [&str; 6] = ["SUPERUSER", "INHERIT", "CREATEROLE", "CREATEDB", "REPLICATION", "BYPASSRLS"];
+pub(super) const ATTRIBUTES: [&str; 6] = ["SUPERUSER", "INHERIT", "CREATEROLE", "CREATEDB", "REPLICATION", "BYPASSRLS"];
+/// The setting that gives a role the CREATEROLE of PostgreSQL 16.
+pub(super) const NARROW_CREATEROLE: &str = quorate::sql::catalog::CREATEROLE_NEEDS_ADMIN;
 
 #[derive(Default)]
 pub(super) struct Roles {
@@ -24,15 +27,17 @@ pub(super) struct Roles {
     pub(super) with_hidden_password: Vec<String>,
     /// Roles that log in without a password of their own.
     pub(super) without_password: Vec<String>,
+    /// Roles that need the CREATEROLE or the memberships of PostgreSQL 16.
+    pub(super) limited: BTreeSet<String>,
 }
 
 impl Roles {
-    /// Reads all roles of the source's server. `existing` are those of the target, and `database` is its name.
-    pub(super) async fn read(source: &mut Source, existing: &BTreeSet<String>, database: &str) -> Result<Roles, Error> {
+    /// Reads all roles of the source's server. `database` is the name at the target.
+    pub(super) async fn read(source: &mut Source, namesakes: &Namesakes, database: &str) -> Result<Roles, Error> {
         let mut roles = Roles::default();
-        roles.read_roles(source, existing).await?;
-        roles.read_memberships(source, existing).await?;
-        roles.read_database(source, existing, &identifier(database)).await?;
+        roles.read_roles(source, namesakes).await?;
+        roles.read_memberships(source, namesakes).await?;
+        roles.read_database(source, namesakes, &identifier(database)).await?;
         Ok(roles)
     }
 
@@ -52,7 +57,7 @@ impl Roles {
         }
     }
 
-    async fn read_roles(&mut self, source: &mut Source, existing: &BTreeSet<String>) -> Result<(), Error> {
+    async fn read_roles(&mut self, source: &mut Source, namesakes: &Namesakes) -> Result<(), Error> {
         let sees_passwords = source.session.row("SELECT has_table_privilege('pg_authid', 'SELECT')").await? == ["t"];
         let (password, table) = if sees_passwords { ("rolpassword", "pg_authid") } else { ("NULL", "pg_roles") };
         let sql = format!(
@@ -61,7 +66,8 @@ impl Roles {
              FROM {table} WHERE rolname !~ '^pg_' ORDER BY 1"
         );
         for [name, password, limit, until, comment, logs_in, flags @ ..] in source.session.rows::<12>(&sql).await? {
-            if existing.contains(&name) {
+            let (exists, name) = (namesakes.exists(&name), namesakes.name(&name).to_owned());
+            if exists {
                 self.kept.push(name);
                 continue;
             }
@@ -71,6 +77,10 @@ impl Roles {
             let words = ATTRIBUTES.map(|word| if held.contains(&word) { word.to_owned() } else { format!("NO{word}") });
             self.add_watched(format!("CREATE ROLE {role}"));
             self.add_watched(format!("ALTER ROLE {role} {}", words.join(" ")));
+            if source.version >= 16 && held.contains(&"CREATEROLE") && !held.contains(&"SUPERUSER") {
+                self.add(format!("ALTER ROLE {role} SET {NARROW_CREATEROLE} = on"));
+                self.limited.insert(name.clone());
+            }
             if logs_in == "t" {
                 self.add(format!("ALTER ROLE {role} LOGIN"));
             }
@@ -97,40 +107,38 @@ impl Roles {
         Ok(())
     }
 
-    async fn read_memberships(&mut self, source: &mut Source, existing: &BTreeSet<String>) -> Result<(), Error> {
-        // From PostgreSQL 16 on, a membership may give less than its member's attributes say. Such a grant keeps its
-        // options, so that it is refused and not widened.
-        let sql = "SELECT DISTINCT r.rolname, u.rolname, m.admin_option, \
-            (to_jsonb(m) ->> 'inherit_option')::bool <> u.rolinherit, to_jsonb(m) ->> 'inherit_option', \
-            to_jsonb(m) ->> 'set_option' = 'false' \
+    async fn read_memberships(&mut self, source: &mut Source, namesakes: &Namesakes) -> Result<(), Error> {
+        // From PostgreSQL 16 on, each grantor has a grant of its own, and the member has the options of all.
+        let sql = "SELECT r.rolname, u.rolname, bool_or(m.admin_option), \
+            bool_or((to_jsonb(m) ->> 'inherit_option')::bool) <> u.rolinherit, u.rolinherit, \
+            NOT bool_or((to_jsonb(m) ->> 'set_option')::bool) \
             FROM pg_auth_members m JOIN pg_roles r ON r.oid = m.roleid JOIN pg_roles u ON u.oid = m.member \
-            WHERE u.rolname !~ '^pg_' ORDER BY 1, 2, 3, 4, 5, 6";
-        for [role, member, admin, differs, inherits, cannot_set] in source.session.rows(sql).await? {
-            if existing.contains(&role) && existing.contains(&member) {
+            WHERE u.rolname !~ '^pg_' GROUP BY 1, 2, 5 ORDER BY 1, 2";
+        for [role, member, admin, differs, member_inherits, cannot_set] in source.session.rows(sql).await? {
+            if namesakes.exists(&role) && namesakes.exists(&member) {
                 continue;
             }
-            let inherit = if inherits == "true" { "INHERIT TRUE" } else { "INHERIT FALSE" };
+            let (role, member) = (namesakes.name(&role), namesakes.name(&member));
+            if differs == "t" || cannot_set == "t" {
+                self.limited.insert(member.to_owned());
+            }
+            let inherit = if member_inherits == "t" { "INHERIT FALSE" } else { "INHERIT TRUE" };
             let options = [(admin, "ADMIN OPTION"), (differs, inherit), (cannot_set, "SET FALSE")];
             let options: Vec<&str> = options.iter().filter(|(is, _)| is == "t").map(|(_, option)| *option).collect();
             let with = if options.is_empty() { String::new() } else { format!(" WITH {}", options.join(", ")) };
-            self.add_watched(format!("GRANT {} TO {}{with}", identifier(&role), identifier(&member)));
+            self.add_watched(format!("GRANT {} TO {}{with}", identifier(role), identifier(member)));
         }
         Ok(())
     }
 
-    async fn read_database(
-        &mut self,
-        source: &mut Source,
-        existing: &BTreeSet<String>,
-        database: &str,
-    ) -> Result<(), Error> {
+    async fn read_database(&mut self, source: &mut Source, namesakes: &Namesakes, database: &str) -> Result<(), Error> {
         let ours = "pg_database WHERE datname = current_database()";
         let sql = format!(
             "SELECT pg_get_userbyid(datdba), datacl IS NOT NULL, datconnlimit, shobj_description(oid, 'pg_database') \
              FROM {ours}"
         );
         let [owner, has_rights, limit, comment] = source.session.row(&sql).await?;
-        self.add_watched(format!("ALTER DATABASE {database} OWNER TO {}", identifier(&owner)));
+        self.add_watched(format!("ALTER DATABASE {database} OWNER TO {}", identifier(namesakes.name(&owner))));
         self.add_comment(&format!("DATABASE {database}"), &comment);
         if let Ok(limit @ 0..) = limit.parse::<i32>() {
             self.add(format!("ALTER DATABASE {database} CONNECTION LIMIT {limit}"));
@@ -146,7 +154,7 @@ impl Roles {
             let Some(right) = ["CONNECT", "CREATE", "TEMPORARY"].into_iter().find(|known| *known == right) else {
                 continue;
             };
-            let grantee = if grantee.is_empty() { "PUBLIC".to_owned() } else { identifier(&grantee) };
+            let grantee = if grantee.is_empty() { "PUBLIC".to_owned() } else { identifier(namesakes.name(&grantee)) };
             let with = if is_grantable == "t" { " WITH GRANT OPTION" } else { "" };
             self.add(format!("GRANT {right} ON DATABASE {database} TO {grantee}{with}"));
         }
@@ -159,11 +167,12 @@ impl Roles {
             let holder = match (role.is_empty(), is_here == "t") {
                 // `ALTER ROLE ALL` would reach the target's other databases too.
                 (true, _) => format!("DATABASE {database}"),
-                (false, true) => format!("ROLE {} IN DATABASE {database}", identifier(&role)),
-                (false, false) if existing.contains(&role) => continue,
-                (false, false) => format!("ROLE {}", identifier(&role)),
+                (false, true) => format!("ROLE {} IN DATABASE {database}", identifier(namesakes.name(&role))),
+                (false, false) if namesakes.exists(&role) => continue,
+                (false, false) => format!("ROLE {}", identifier(namesakes.name(&role))),
             };
             let Some((name, value)) = setting.split_once('=') else { continue };
+            let value = if matches!(name, "role" | "session_authorization") { namesakes.name(value) } else { value };
             let sql = format!("ALTER {holder} SET {}", assignment(name, value));
             if name == "default_transaction_read_only" { self.add(sql) } else { self.add_watched(sql) }
         }

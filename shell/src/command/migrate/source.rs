@@ -47,6 +47,15 @@ impl Session {
         self.rows(&Name::query(condition)).await.map(Name::all)
     }
 
+    /// Begins a COPY TO STDOUT, whose lines [`Session::line`] returns.
+    pub(super) async fn copy_out(&mut self, sql: &str) -> Result<(), Error> {
+        self.0.copy_out(sql).await
+    }
+
+    pub(super) async fn line(&mut self) -> Result<Option<bytes::Bytes>, Error> {
+        self.0.receive().await
+    }
+
     pub(super) fn process_id(&self) -> i32 {
         self.0.process_id()
     }

@@ -23,6 +23,10 @@ pub(super) const UNLOGGED: &str = "c.relkind = 'r' AND c.relpersistence = 'u'";
 
 pub(super) const SEQUENCE: &str = "c.relkind = 'S'";
 
+/// The condition for a table whose partitions are ranges of text in the order of a language.
+pub(super) const RANGES_IN_A_LANGUAGE: &str = "c.oid IN (SELECT partrelid FROM pg_partitioned_table, \
+    unnest(partcollation::oid[]) AS key (id) WHERE partstrat = 'r' AND id NOT IN (0, 950, 951) AND (id <> 100 OR 'a' < 'B'::text))";
+
 /// A relation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Name {
@@ -42,6 +46,11 @@ impl Name {
 
     pub(super) fn all<T: FromIterator<Name>>(rows: Vec<[String; 2]>) -> T {
         rows.into_iter().map(|[schema, name]| Name { schema, name }).collect()
+    }
+
+    /// A column of the relation, for a message.
+    pub(super) fn column(&self, name: &str) -> String {
+        format!("{self}.{}", quoted(name))
     }
 
     pub(super) fn sql(&self) -> String {

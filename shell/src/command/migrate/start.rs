@@ -12,7 +12,7 @@ use super::sql::{Name, SETTINGS, only, some};
 use super::state::{Fact, State};
 use super::stop::{Stop, is_passing};
 use super::target::Target;
-use super::{Destination, MigrateArgs, checks, dump, left_out};
+use super::{Destination, MigrateArgs, checks, left_out};
 use crate::client::SqlError;
 use crate::render::harmless;
 use crate::repl::literal;
@@ -42,7 +42,7 @@ pub(super) async fn start(
         Some(state) => state,
         None => {
             let plan = Plan::make(context, source, target).await?;
-            approve(&plan, args.accept_losses)?;
+            approve(&plan, args)?;
             if args.check {
                 return Ok(());
             }
@@ -79,15 +79,15 @@ pub(super) async fn start(
 }
 
 /// Shows the report, and fails unless it allows the move.
-fn approve(plan: &Plan, accepts_losses: bool) -> Result<(), Stop> {
+fn approve(plan: &Plan, args: &MigrateArgs) -> Result<(), Stop> {
     let report = &plan.report;
     say(&plan.heading)?;
-    report.print()?;
+    if args.all { report.print() } else { report.print_briefly() }?;
     say(&report.summary())?;
     if report.count(Level::Blocker) > 0 {
         return Err(Stop::check_failed("the move cannot begin; nothing was changed", "Remove the blockers above."));
     }
-    if report.count(Level::Loss) > 0 && !accepts_losses {
+    if report.count(Level::Loss) > 0 && !args.accept_losses {
         let hint = "Remove the causes of the losses above, or agree to them with --accept-losses.";
         return Err(Stop::check_failed("not everything would carry over; nothing was changed", hint));
     }
@@ -95,17 +95,17 @@ fn approve(plan: &Plan, accepts_losses: bool) -> Result<(), Stop> {
 }
 
 /// Creates the roles, the schema and the state, all or nothing.
-async fn load(context: &Context, mut plan: Plan, source: &Source, target: &mut Target) -> Result<State, SqlError> {
+async fn load(context: &Context, plan: Plan, source: &Source, target: &mut Target) -> Result<State, SqlError> {
     let bar = context.bar("schema").with_finish(indicatif::ProgressFinish::AndClear);
-    dump::take_late(&mut plan.accepted.statements);
     bar.set_length(plan.accepted.statements.len() as u64);
     target.run("BEGIN").await?;
     // The state comes first, before the schema's default privileges.
     let mut state = State::create(target, source).await?;
     state.add(target, Fact::Statement, plan.fingerprints).await?;
     state.add(target, Fact::LeftOut, plan.left_out).await?;
+    state.add(target, Fact::Differs, plan.accepted.differences.facts()).await?;
     for statement in &plan.accepted.statements {
-        target.run(statement).await?;
+        target.run(&statement.sql).await?;
         bar.inc(1);
     }
     target.run("COMMIT").await?;

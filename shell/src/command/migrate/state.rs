@@ -20,6 +20,8 @@ pub(super) enum Fact {
     Statement,
     /// Data that the user has agreed to lose.
     LeftOut,
+    /// A difference in values or answers that the user has agreed to.
+    Differs,
     /// The subscription has been created, so the tables may have rows.
     Subscribed,
     /// The publication and the slot of the way back may exist.
@@ -37,6 +39,7 @@ impl Fact {
             Fact::Source => "source",
             Fact::Statement => "statement",
             Fact::LeftOut => "left out",
+            Fact::Differs => "differs",
             Fact::Subscribed => "subscribed",
             Fact::WayBack => "way back",
             Fact::Released => "released",

@@ -1,0 +1,211 @@
+//! Asks both sides about case mapping, the order of text and stems, and finds the columns that a different answer concerns.
+//!
+//! Invariant: no answer of either side is assumed, and no value of a row is shown.
+
+use super::super::Context;
+use super::differences::{Cause, Differences};
+use super::progress::Progress;
+use super::source::Session;
+use super::sql::{Name, PUBLISHABLE, RELATIONS, identifier};
+use super::stop::Stop;
+use super::target::Target;
+use crate::client::SqlError;
+use crate::repl::literal;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The values of a column that both sides sort, and the characters of each.
+const SORTED: (usize, usize) = (1_000, 40);
+/// The last characters of Unicode, Latin-1 and ASCII. A source refuses those that its encoding lacks.
+const REPERTOIRES: [char; 3] = [char::MAX, '\u{ff}', '\u{7f}'];
+/// Words whose stems the releases of Snowball have changed. Some configurations stem ASCII words as English.
+const WORDS: [(&str, &str); 11] = [
+    ("english", "added adding egged university evening biologist pasted organization"),
+    ("russian", "added university"),
+    ("hindi", "added university"),
+    ("german", "System ansammeln abhaengige manuelles Lehrerinnen"),
+    ("italian", "divano"),
+    ("romanian", "accelerația referinţe derulați"),
+    ("dutch", "gegeven lichamelijke opheffende"),
+    ("spanish", "informacion"),
+    ("swedish", "kärlekslöst paketet"),
+    ("norwegian", "kilometers"),
+    ("french", "jaloux mauvaise"),
+];
+
+/// The target, and behind it a database with the collations that the target does not have yet.
+pub(super) struct Sides<'a>(pub(super) Vec<&'a mut Target>);
+
+impl Sides<'_> {
+    async fn rows<const N: usize>(&mut self, sql: &str) -> Result<Vec<[String; N]>, SqlError> {
+        let mut answer = Ok(Vec::new());
+        for side in &mut self.0 {
+            answer = side.rows(sql).await;
+            if !answer.as_ref().is_err_and(|error| matches!(error.sqlstate.as_deref(), Some("42704" | "3F000"))) {
+                break;
+            }
+        }
+        answer
+    }
+}
+
+/// The ways in which the sides treat the strings of a collation differently.
+struct Collation {
+    /// The letters whose lower or upper case differs.
+    letters: String,
+    /// Whether some side orders otherwise than by bytes.
+    has_language: bool,
+}
+
+pub(super) async fn check(
+    context: &Context,
+    source: &mut Session,
+    sides: &mut Sides<'_>,
+    tables: &BTreeSet<Name>,
+    differences: &mut Differences,
+) -> Result<(), Stop> {
+    let sql = format!(
+        "SELECT n.nspname, c.relname, a.attname, a.attcollation::regcollation FROM pg_attribute a, {RELATIONS} \
+         AND {PUBLISHABLE} AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND a.attcollation <> 0"
+    );
+    let (mut texts, mut collations) = (BTreeMap::<Name, Vec<(String, String)>>::new(), BTreeMap::new());
+    for [schema, name, column, collation] in source.rows(&sql).await? {
+        let Some(table) = Some(Name::new(schema, name)).filter(|table| tables.contains(table)) else { continue };
+        if !collations.contains_key(&collation) {
+            collations.insert(collation.clone(), compare_collation(source, sides, &collation).await?);
+        }
+        texts.entry(table).or_default().push((column, collation));
+    }
+    let mut progress = Progress::new(context, "text");
+    for (done, (table, columns)) in texts.iter().enumerate() {
+        progress.show(done as u64, texts.len() as u64, &format!("{done} of {} tables; {table}", texts.len()));
+        let mut searched = Vec::new();
+        for (column, name) in columns {
+            let (Collation { letters, has_language }, subject) = (&collations[name], table.column(column));
+            if !letters.is_empty() && !differences.is_agreed(Cause::Case, &subject) {
+                searched.push((column, letters));
+            }
+            if *has_language
+                && !differences.is_agreed(Cause::Order, &subject)
+                && !sorts_alike(source, sides, table, column, name).await?
+            {
+                differences.add(Cause::Order, subject, "");
+            }
+        }
+        for ((column, _), [letter]) in searched.iter().zip(find_letters(source, table, &searched).await?) {
+            if !letter.is_empty() {
+                differences.add(Cause::Case, table.column(column), &letter);
+            }
+        }
+    }
+    check_stems(source, sides, tables, differences).await
+}
+
+async fn compare_collation(source: &mut Session, sides: &mut Sides<'_>, name: &str) -> Result<Collation, Stop> {
+    let sql = format!("SELECT 'a' < 'B' COLLATE {name}");
+    let has_language = source.row(&sql).await? == ["t"] || sides.rows(&sql).await? == [["t"]];
+    let mut letters = String::new();
+    for last in REPERTOIRES {
+        let has_case =
+            |letter: &char| letter.is_lowercase() || letter.is_uppercase() || !letter.to_lowercase().eq([*letter]);
+        // The letter before it shows the mappings that only hold at the end of a word.
+        let sql = format!(
+            "SELECT c, lower('A' || c COLLATE {name}), upper(c COLLATE {name}) FROM unnest(string_to_array('{}', NULL)) c",
+            String::from_iter(('A'..=last).filter(has_case))
+        );
+        let expected: BTreeSet<[String; 3]> = match source.rows(&sql).await {
+            Err(error) if error.sqlstate.starts_with("22") => continue,
+            rows => rows?.into_iter().collect(),
+        };
+        letters.extend(
+            sides.rows(&sql).await?.into_iter().filter(|row| !expected.contains(row)).map(|[letter, ..]| letter),
+        );
+        break;
+    }
+    Ok(Collation { letters, has_language })
+}
+
+/// For each column one of its letters that it has, or an empty text. The table is read once.
+async fn find_letters(
+    source: &mut Session,
+    table: &Name,
+    columns: &[(&String, &String)],
+) -> Result<Vec<[String; 1]>, Stop> {
+    if columns.is_empty() {
+        return Ok(Vec::new());
+    }
+    let found = |(column, letters): &(&String, &String)| {
+        format!("max(substring({}::text COLLATE \"C\" FROM '[{letters}]'))", identifier(column))
+    };
+    let list = Vec::from_iter(columns.iter().map(found)).join(", ");
+    Ok(source
+        .rows(&format!("SELECT unnest(found) FROM (SELECT ARRAY[{list}] FROM ONLY {}) t (found)", table.sql()))
+        .await?)
+}
+
+async fn sorts_alike(
+    source: &mut Session,
+    sides: &mut Sides<'_>,
+    table: &Name,
+    column: &str,
+    collation: &str,
+) -> Result<bool, Stop> {
+    let sorted =
+        |from: String| format!("SELECT v FROM {from} AS t (v) ORDER BY v COLLATE {collation}, v COLLATE \"C\"");
+    let ((count, length), column, table) = (SORTED, identifier(column), table.sql());
+    let first =
+        format!("(SELECT left({column}::text, {length}) FROM ONLY {table} WHERE {column} IS NOT NULL LIMIT {count})");
+    let mut expected: Vec<[String; 1]> = source.rows(&sorted(first)).await?;
+    expected.dedup();
+    if expected.len() < 2 {
+        return Ok(true);
+    }
+    let values = Vec::from_iter(expected.iter().map(|[value]| literal(value))).join(", ");
+    Ok(sides.rows::<1>(&sorted(format!("unnest(ARRAY[{values}])"))).await? == expected)
+}
+
+/// A vector does not say by which configuration it was made. So all count, unless its definition or its trigger names some.
+async fn check_stems(
+    source: &mut Session,
+    sides: &mut Sides<'_>,
+    tables: &BTreeSet<Name>,
+    differences: &mut Differences,
+) -> Result<(), Stop> {
+    let sql = format!(
+        "SELECT n.nspname, c.relname, u.name, ARRAY(SELECT cfgname FROM pg_ts_config \
+           WHERE oid < 16384 AND strpos(replace(u.code, 'pg_catalog.', ''), quote_literal(cfgname)) > 0) \
+         FROM (SELECT a.attrelid, a.attname, concat(\
+             (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = a.attrelid AND adnum = a.attnum), \
+             (SELECT string_agg(code, ' ') FROM (SELECT pg_get_triggerdef(g.oid) || prosrc FROM pg_trigger g \
+               JOIN pg_proc p ON p.oid = g.tgfoid WHERE g.tgrelid = a.attrelid) t (code) WHERE strpos(code, a.attname) > 0)) \
+           FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid WHERE NOT a.attisdropped \
+             AND ARRAY[t.oid, t.typelem, t.typbasetype] && ARRAY['tsvector'::regtype, 'tsquery'::regtype]::oid[] \
+           UNION ALL SELECT indrelid, x.relname, pg_get_indexdef(x.oid) FROM pg_index JOIN pg_class x ON x.oid = indexrelid \
+           WHERE pg_get_expr(indexprs, indrelid) LIKE '%to_tsvector(%') u (id, name, code), \
+         {RELATIONS} AND c.oid = u.id"
+    );
+    let mut searched = source.rows::<4>(&sql).await?;
+    searched.retain(|[schema, table, ..]| tables.contains(&Name::new(schema.clone(), table.clone())));
+    if searched.is_empty() {
+        return Ok(());
+    }
+    let mut changed = Vec::new();
+    for (language, words) in WORDS {
+        let sql = format!("SELECT to_tsvector('pg_catalog.{language}', '{words}')");
+        let expected = match source.rows::<1>(&sql).await {
+            // Its encoding lacks the letters of the language.
+            Err(error) if error.sqlstate.starts_with("22") => continue,
+            rows => rows?,
+        };
+        if sides.rows::<1>(&sql).await? != expected {
+            changed.push(language);
+        }
+    }
+    for [schema, table, name, named] in searched {
+        let is_used = |language: &&str| named == "{}" || named.split(['{', ',', '}']).any(|it| it == *language);
+        let used = Vec::from_iter(changed.iter().copied().filter(is_used));
+        if !used.is_empty() {
+            differences.add(Cause::Stems, Name::new(schema, table).column(&name), &format!("in {}", used.join(", ")));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,204 @@
+//! The roles whose names the target has already.
+//!
+//! The target's role stands in for the source's if it can do no more. Otherwise it would lend its rights to the source's
+//! views, routines and members, so the source's role moves under another name. A later move finds it there.
+
+use super::dump::Statement;
+use super::report::{Level, Report};
+use super::roles::{ATTRIBUTES, NARROW_CREATEROLE};
+use super::source::Source;
+use super::sql::identifier;
+use super::stop::Stop;
+use super::target::Target;
+use crate::render::quoted;
+use crate::repl::{Token, literal, pieces};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The bytes of a name that leave room for a suffix.
+const STEM: usize = 50;
+/// CREATEROLE as PostgreSQL 15 has it, beside the attribute itself.
+const OVER_ALL_ROLES: &str = "CREATEROLE over all roles";
+
+/// The powers of a role.
+#[derive(Default)]
+struct Powers {
+    attributes: Vec<&'static str>,
+    /// Roles, each with a word that `pg_has_role` affirms.
+    memberships: BTreeSet<(String, String)>,
+}
+
+impl Powers {
+    fn is_superuser(&self) -> bool {
+        self.attributes.contains(&"SUPERUSER")
+    }
+}
+
+type Side = BTreeMap<String, Powers>;
+
+#[derive(Default)]
+pub(super) struct Namesakes {
+    target: Side,
+    /// The new names, by the old ones.
+    pub(super) renamed: BTreeMap<String, String>,
+}
+
+impl Namesakes {
+    /// `has_options`: whether the target's memberships may have the options of PostgreSQL 16.
+    pub(super) async fn find(
+        source: &mut Source,
+        target: &mut Target,
+        has_options: bool,
+        report: &mut Report,
+    ) -> Result<Namesakes, Stop> {
+        let is_narrow = format!("'{NARROW_CREATEROLE}=on' = ANY (rolconfig)");
+        let mut there = side(target.rows(&attributes(&is_narrow)).await?);
+        let is_newer = source.version >= 16;
+        let mut here = side(source.session.rows(&attributes(&is_newer.to_string())).await?);
+        add_memberships(&mut there, target.rows(&memberships(has_options)).await?);
+        add_memberships(&mut here, source.session.rows(&memberships(is_newer)).await?);
+
+        let mut namesakes = Namesakes { target: there, renamed: BTreeMap::new() };
+        let reasons = namesakes.choose_names(&here);
+        let lines = namesakes.renamed.iter().zip(reasons.values());
+        let text = "these roles can do more at the target, so they move under new names, with which their clients must \
+            log in; to keep a name, rename the target's role first";
+        let line = |((old, new), why): ((&String, &String), _)| {
+            format!("{} becomes {}: the target's {why}", quoted(old), quoted(new))
+        };
+        report.list(Level::Loss, text, lines.map(line));
+
+        let sql = "SELECT DISTINCT r.rolname FROM pg_auth_members m JOIN pg_roles r ON r.oid = m.roleid \
+            JOIN pg_roles u ON u.oid = m.member WHERE r.rolname ~ '^pg_' AND u.rolname !~ '^pg_'";
+        for [name] in source.session.rows(sql).await? {
+            let why = here.get(&name).and_then(|powers| namesakes.excess(&name, powers, true));
+            let text =
+                "these predefined roles would give their members more than at the source; revoke that at the target";
+            report.list(Level::Blocker, text, why.map(|why| format!("{name} {why}")));
+        }
+        Ok(namesakes)
+    }
+
+    /// The name of a role of the source at the target.
+    pub(super) fn name<'n>(&'n self, name: &'n str) -> &'n str {
+        self.renamed.get(name).map_or(name, String::as_str)
+    }
+
+    /// Whether the target has a role for this one of the source.
+    pub(super) fn exists(&self, name: &str) -> bool {
+        self.target.contains_key(self.name(name))
+    }
+
+    pub(super) fn is_at_target(&self, name: &str) -> bool {
+        self.target.contains_key(name)
+    }
+
+    /// Renames until no role gains anything, and returns the reason for each. Memberships are compared last, since a
+    /// new name changes those of other roles.
+    fn choose_names(&mut self, source: &Side) -> BTreeMap<String, String> {
+        let (mut reasons, mut attempts) = (BTreeMap::new(), BTreeMap::<&String, u32>::new());
+        for by_memberships in [false, true] {
+            while let Some((name, why)) = source
+                .iter()
+                .filter(|(name, _)| !name.starts_with("pg_"))
+                .find_map(|(name, powers)| Some((name, self.excess(name, powers, by_memberships)?)))
+            {
+                reasons.entry(name.clone()).or_insert(why);
+                let (stem, attempt) = (&name[..name.floor_char_boundary(STEM)], attempts.entry(name).or_default());
+                let new = loop {
+                    *attempt += 1;
+                    let new = if *attempt == 1 { format!("{stem}_moved") } else { format!("{stem}_moved_{attempt}") };
+                    if !source.contains_key(&new) && !self.renamed.values().any(|taken| *taken == new) {
+                        break new;
+                    }
+                };
+                self.renamed.insert(name.clone(), new);
+            }
+        }
+        reasons
+    }
+
+    /// A power that the target's role has, and the source's lacks.
+    fn excess(&self, name: &str, source: &Powers, by_memberships: bool) -> Option<String> {
+        let target = self.target.get(self.name(name)).filter(|_| !source.is_superuser())?;
+        if let Some(attribute) = target.attributes.iter().find(|attribute| !source.attributes.contains(attribute)) {
+            return Some(format!("has {attribute}"));
+        }
+        let held = BTreeSet::from_iter(source.memberships.iter().map(|(role, how)| (self.name(role), how)));
+        let (role, _) =
+            target.memberships.iter().find(|(role, how)| by_memberships && !held.contains(&(role.as_str(), how)))?;
+        Some(format!("has more rights as a member of {}", quoted(role)))
+    }
+
+    /// The statements that give another cluster the target's roles, as far as the code of tables depends on them.
+    pub(super) fn stand_ins(&self) -> Vec<String> {
+        let (mut roles, mut grants) = (Vec::new(), Vec::new());
+        for (name, powers) in self.target.iter().filter(|(name, _)| !name.starts_with("pg_")) {
+            let (name, attribute) = (identifier(name), if powers.is_superuser() { " SUPERUSER" } else { "" });
+            roles.push(format!("CREATE ROLE IF NOT EXISTS {name}{attribute}"));
+            let inherited = powers.memberships.iter().filter(|(_, how)| how == "USAGE");
+            grants.extend(inherited.map(|(role, _)| format!("GRANT {} TO {name}", identifier(role))));
+        }
+        roles.into_iter().chain(grants).collect()
+    }
+
+    /// Puts the new names into the schema, and reports the strings that may still mean the old ones.
+    pub(super) fn apply(&self, schema: &mut [Statement], report: &mut Report) {
+        if self.renamed.is_empty() {
+            return;
+        }
+        for statement in schema {
+            statement.rename_roles(&self.renamed);
+            let sql = &statement.sql;
+            let strings = || pieces(sql).filter(|piece| piece.token == Token::Text).map(|piece| piece.text(sql));
+            let has_word = |text: &str, name: &str| {
+                text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == name)
+            };
+            let is_named = |name: &String| strings().any(|text| has_word(text, name) || text.contains(&literal(name)));
+            if statement.is_setting() || sql.starts_with("COMMENT ") || !self.renamed.keys().any(is_named) {
+                continue;
+            }
+            let (level, text) = match ["CREATE POLICY ", "CREATE VIEW "].iter().any(|start| sql.starts_with(start)) {
+                true => (
+                    Level::Blocker,
+                    "these would show other rows, since they have a renamed role in a string; rename the target's role, or the source's",
+                ),
+                false => (Level::Loss, "these have the old name of a renamed role in a string"),
+            };
+            report.add(level, text, [statement.shown()]);
+        }
+    }
+}
+
+/// The query for [`side`]. `is_narrow` is the condition for the CREATEROLE of PostgreSQL 16.
+fn attributes(is_narrow: &str) -> String {
+    format!(
+        "SELECT rolname, rolsuper, rolinherit, rolcreaterole, rolcreatedb, rolreplication, rolbypassrls, rolcanlogin, \
+         rolcreaterole AND ({is_narrow}) IS NOT TRUE FROM pg_roles"
+    )
+}
+
+fn side(rows: Vec<[String; 9]>) -> Side {
+    let powers = |[name, flags @ ..]: [String; 9]| {
+        let words = ATTRIBUTES.into_iter().chain(["LOGIN", OVER_ALL_ROLES]);
+        let attributes = words.zip(flags).filter_map(|(word, flag)| (flag == "t").then_some(word)).collect();
+        (name, Powers { attributes, memberships: BTreeSet::new() })
+    };
+    rows.into_iter().map(powers).collect()
+}
+
+/// The query for the direct and indirect memberships of all roles but superusers.
+fn memberships(has_options: bool) -> String {
+    let set = if has_options { "SET" } else { "MEMBER" };
+    format!(
+        "SELECT u.rolname, r.rolname, how FROM pg_roles u, pg_roles r, (VALUES ('MEMBER', 'MEMBER'), ('USAGE', 'USAGE'), \
+           ('SET', '{set}'), ('ADMIN', 'MEMBER WITH ADMIN OPTION')) AS kinds (how, asked) \
+         WHERE u.oid IN (SELECT member FROM pg_auth_members) AND r.oid IN (SELECT roleid FROM pg_auth_members) \
+         AND NOT u.rolsuper AND u.oid <> r.oid AND pg_has_role(u.oid, r.oid, asked)"
+    )
+}
+
+fn add_memberships(side: &mut Side, rows: Vec<[String; 3]>) {
+    for [member, role, how] in rows {
+        side.entry(member).or_default().memberships.insert((role, how));
+    }
+}
