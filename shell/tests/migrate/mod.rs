@@ -179,3 +179,22 @@ fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
     assert_eq!((&*it.source(made), &*it.target("SELECT count(*) FROM pg_subscription")), ("0", "0"));
     it.migrate(&["--accept-losses"], 4, &["is not empty"]);
 }
+
+#[test]
+fn the_report_tries_rows_and_names_and_fits_a_screen() {
+    let Some(programs) = programs_or_skip() else { return };
+    let it = Move::new(programs);
+    it.source(
+        "CREATE ROLE mover LOGIN SUPERUSER PASSWORD 'it''s a s3cret'; CREATE ROLE root;
+         CREATE TABLE doc (id int PRIMARY KEY, body jsonb); ALTER TABLE doc OWNER TO root;
+         INSERT INTO doc SELECT i, '1' FROM generate_series(1, 500) i;
+         INSERT INTO doc VALUES (501, (repeat('[', 300) || repeat(']', 300))::jsonb);
+         CREATE TABLE shape (outline polygon);
+         DO $$ BEGIN FOR i IN 1..40 LOOP EXECUTE format('CREATE VIEW v%s AS TABLE shape', i); END LOOP; END $$",
+    );
+    let found =
+        ["stop the copy", "\n    public.doc: ", "root becomes root_moved", "with 40 that depend on it", "--all"];
+    it.migrate(&["--check", "--accept-losses"], 4, &found);
+    let lines = |flags| Ran::from(it.command(flags).output().unwrap()).out.lines().count();
+    assert!(lines(&["--check"]) < 35 && lines(&["--check", "--all"]) > 45);
+}

@@ -130,3 +130,6 @@ await 'the first copy' holds "$new" "SELECT state = 'streaming' FROM quorate.sub
 diff <(sql "$old" -c 'TABLE c.t') <(sql "$new" -c 'TABLE a.t')
 sql "$new" -c 'DROP SUBSCRIPTION t' 2>/dev/null
 echo 'migrate: a table whose schema is swapped during the first copy is the same'
+
+# shellcheck source=tests/clients/migrate/reports.sh
+. "$here/reports.sh"

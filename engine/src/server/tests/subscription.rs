@@ -236,3 +236,40 @@ async fn no_owner_of_a_partitioned_table_gains_the_rights_of_another() {
         pair.server.stop().await;
     }
 }
+
+#[tokio::test]
+async fn a_key_that_does_not_name_one_row_stops_it() {
+    let rows = "INSERT INTO t (k, v) VALUES (1, 'a'), (1, 'b')";
+    let generated =
+        "CREATE TABLE t (k INT, v TEXT, login TEXT GENERATED ALWAYS AS (upper(v)) STORED, PRIMARY KEY (k, login))";
+    let pair = Pair::start(generated, rows, "TABLE t").await;
+    pair.target.batch_execute("ALTER TABLE t DROP COLUMN login CASCADE").await.unwrap();
+    pair.source.batch_execute("DELETE FROM t WHERE v = 'b'").await.unwrap();
+    assert!(pair.stops_with("55000").await.contains("does not send column \"login\""));
+    assert_eq!(value(&pair.target, "SELECT count(*) FROM t").await, "2");
+    pair.server.stop().await;
+
+    let pair = Pair::start(TABLE, "INSERT INTO t VALUES (1, 'a')", "TABLE t").await;
+    let merged = "ALTER TABLE t ADD region INT DEFAULT 2, DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (region, k); \
+        INSERT INTO t VALUES (1, 'z', 1)";
+    pair.target.batch_execute(merged).await.unwrap();
+    pair.source.batch_execute("DELETE FROM t").await.unwrap();
+    assert!(pair.stops_with("55000").await.contains("does not send column \"region\""));
+    assert_eq!(value(&pair.target, "SELECT count(*) FROM t").await, "2");
+    pair.server.stop().await;
+}
+
+#[tokio::test]
+async fn the_code_of_a_table_finds_names_in_the_schemas_that_its_owner_trusts() {
+    let schema = "CREATE SCHEMA app;
+        CREATE FUNCTION app.inside(v text) RETURNS bool IMMUTABLE LANGUAGE sql AS 'SELECT length(v) > 0';
+        CREATE FUNCTION fits(v text) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN inside(v); END';
+        CREATE TABLE app.t (k INT PRIMARY KEY, v TEXT CHECK (fits(v))); SET search_path = app, public";
+    let pair = Pair::start(schema, "INSERT INTO t VALUES (1, 'a')", "TABLE t").await;
+    pair.source.batch_execute("INSERT INTO t VALUES (2, 'b')").await.unwrap();
+    pair.reaches(ROWS, "1a 2b").await;
+    pair.target.batch_execute("GRANT CREATE ON SCHEMA app TO PUBLIC").await.unwrap();
+    pair.source.batch_execute("INSERT INTO t VALUES (3, 'c')").await.unwrap();
+    assert!(pair.stops_with("42883").await.contains("inside"));
+    pair.server.stop().await;
+}
