@@ -41,7 +41,7 @@ move() { # DATABASE PORT PROGRAMS
   database=$1 old=postgres://root@127.0.0.1:$2/$1 new=postgres://root@127.0.0.1:$quorate_port/$1
   local PATH=$3:$PATH writer
   sql -p "$2" -U root -d postgres -c "ALTER SYSTEM SET wal_receiver_status_interval = 1" -c 'SELECT pg_reload_conf()' \
-    -c "CREATE DATABASE $database" >/dev/null
+    -c "CREATE DATABASE $database TEMPLATE template0 LOCALE 'C.UTF-8'" >/dev/null
   sql "$old" -f "$scripts/types.sql" -v n=1 -f "$scripts/changes.sql" -c 'CREATE TABLE counted (id serial PRIMARY KEY)' \
     -c 'CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM counted' -c "ALTER DATABASE $database SET DateStyle = 'SQL, DMY'"
   write &

@@ -13,12 +13,15 @@ use crate::client::SqlError;
 use crate::repl::literal;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The values of a column that both sides sort, and the characters of each.
-const SORTED: (usize, usize) = (1_000, 40);
+/// The rows from which the order of a column, or the language of its vectors, is judged.
+const SAMPLE_ROWS: usize = 1_000;
+/// The characters of a value that are sorted, and those of a row that are stemmed.
+const SORTED_LENGTH: usize = 40;
+const STEMMED_LENGTH: usize = 2_000;
 /// The last characters of Unicode, Latin-1 and ASCII. A source refuses those that its encoding lacks.
 const REPERTOIRES: [char; 3] = [char::MAX, '\u{ff}', '\u{7f}'];
 /// Words whose stems the releases of Snowball have changed. Some configurations stem ASCII words as English.
-const WORDS: [(&str, &str); 11] = [
+const WORDS: [(&str, &str); 12] = [
     ("english", "added adding egged university evening biologist pasted organization"),
     ("russian", "added university"),
     ("hindi", "added university"),
@@ -30,7 +33,11 @@ const WORDS: [(&str, &str); 11] = [
     ("swedish", "kärlekslöst paketet"),
     ("norwegian", "kilometers"),
     ("french", "jaloux mauvaise"),
+    ("lithuanian", "serveriai"),
 ];
+
+/// Stems as a vector writes them, by language.
+type Changed = BTreeMap<&'static str, Vec<String>>;
 
 /// The target, and behind it a database with the collations that the target does not have yet.
 pub(super) struct Sides<'a>(pub(super) Vec<&'a mut Target>);
@@ -82,7 +89,7 @@ pub(super) async fn check(
         for (column, name) in columns {
             let (Collation { letters, has_language }, subject) = (&collations[name], table.column(column));
             if !letters.is_empty() && !differences.is_agreed(Cause::Case, &subject) {
-                searched.push((column, letters));
+                searched.push((column, format!("[{letters}]")));
             }
             if *has_language
                 && !differences.is_agreed(Cause::Order, &subject)
@@ -91,7 +98,7 @@ pub(super) async fn check(
                 differences.add(Cause::Order, subject, "");
             }
         }
-        for ((column, _), [letter]) in searched.iter().zip(find_letters(source, table, &searched).await?) {
+        for ((column, _), [letter]) in searched.iter().zip(find(source, table, &searched).await?) {
             if !letter.is_empty() {
                 differences.add(Cause::Case, table.column(column), &letter);
             }
@@ -124,22 +131,17 @@ async fn compare_collation(source: &mut Session, sides: &mut Sides<'_>, name: &s
     Ok(Collation { letters, has_language })
 }
 
-/// For each column one of its letters that it has, or an empty text. The table is read once.
-async fn find_letters(
-    source: &mut Session,
-    table: &Name,
-    columns: &[(&String, &String)],
-) -> Result<Vec<[String; 1]>, Stop> {
+/// For each column a match of its pattern, or an empty text. The table is read once.
+async fn find(source: &mut Session, table: &Name, columns: &[(&String, String)]) -> Result<Vec<[String; 1]>, Stop> {
     if columns.is_empty() {
         return Ok(Vec::new());
     }
-    let found = |(column, letters): &(&String, &String)| {
-        format!("max(substring({}::text COLLATE \"C\" FROM '[{letters}]'))", identifier(column))
+    let found = |(column, pattern): &(&String, String)| {
+        format!("max(substring({}::text COLLATE \"C\" FROM {}))", identifier(column), literal(pattern))
     };
     let list = Vec::from_iter(columns.iter().map(found)).join(", ");
-    Ok(source
-        .rows(&format!("SELECT unnest(found) FROM (SELECT ARRAY[{list}] FROM ONLY {}) t (found)", table.sql()))
-        .await?)
+    let sql = format!("SELECT unnest(found) FROM (SELECT ARRAY[{list}] FROM ONLY {}) t (found)", table.sql());
+    Ok(source.rows(&sql).await?)
 }
 
 async fn sorts_alike(
@@ -151,9 +153,10 @@ async fn sorts_alike(
 ) -> Result<bool, Stop> {
     let sorted =
         |from: String| format!("SELECT v FROM {from} AS t (v) ORDER BY v COLLATE {collation}, v COLLATE \"C\"");
-    let ((count, length), column, table) = (SORTED, identifier(column), table.sql());
-    let first =
-        format!("(SELECT left({column}::text, {length}) FROM ONLY {table} WHERE {column} IS NOT NULL LIMIT {count})");
+    let (column, table) = (identifier(column), table.sql());
+    let first = format!(
+        "(SELECT left({column}::text, {SORTED_LENGTH}) FROM ONLY {table} WHERE {column} IS NOT NULL LIMIT {SAMPLE_ROWS})"
+    );
     let mut expected: Vec<[String; 1]> = source.rows(&sorted(first)).await?;
     expected.dedup();
     if expected.len() < 2 {
@@ -163,7 +166,7 @@ async fn sorts_alike(
     Ok(sides.rows::<1>(&sorted(format!("unnest(ARRAY[{values}])"))).await? == expected)
 }
 
-/// A vector does not say by which configuration it was made. So all count, unless its definition or its trigger names some.
+/// Finds the columns and indexes that hold stems of a language in which the sides differ.
 async fn check_stems(
     source: &mut Session,
     sides: &mut Sides<'_>,
@@ -172,40 +175,84 @@ async fn check_stems(
 ) -> Result<(), Stop> {
     let sql = format!(
         "SELECT n.nspname, c.relname, u.name, ARRAY(SELECT cfgname FROM pg_ts_config \
-           WHERE oid < 16384 AND strpos(replace(u.code, 'pg_catalog.', ''), quote_literal(cfgname)) > 0) \
-         FROM (SELECT a.attrelid, a.attname, concat(\
+           WHERE oid < 16384 AND strpos(replace(u.code, 'pg_catalog.', ''), quote_literal(cfgname)) > 0), u.is_column \
+         FROM (SELECT a.attrelid, a.attname, true, concat(\
              (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = a.attrelid AND adnum = a.attnum), \
              (SELECT string_agg(code, ' ') FROM (SELECT pg_get_triggerdef(g.oid) || prosrc FROM pg_trigger g \
                JOIN pg_proc p ON p.oid = g.tgfoid WHERE g.tgrelid = a.attrelid) t (code) WHERE strpos(code, a.attname) > 0)) \
            FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid WHERE NOT a.attisdropped \
              AND ARRAY[t.oid, t.typelem, t.typbasetype] && ARRAY['tsvector'::regtype, 'tsquery'::regtype]::oid[] \
-           UNION ALL SELECT indrelid, x.relname, pg_get_indexdef(x.oid) FROM pg_index JOIN pg_class x ON x.oid = indexrelid \
-           WHERE pg_get_expr(indexprs, indrelid) LIKE '%to_tsvector(%') u (id, name, code), \
+           UNION ALL SELECT indrelid, x.relname, false, pg_get_indexdef(x.oid) FROM pg_index JOIN pg_class x ON x.oid = indexrelid \
+           WHERE pg_get_expr(indexprs, indrelid) LIKE '%to_tsvector(%') u (id, name, is_column, code), \
          {RELATIONS} AND c.oid = u.id"
     );
-    let mut searched = source.rows::<4>(&sql).await?;
+    let mut searched = source.rows::<5>(&sql).await?;
     searched.retain(|[schema, table, ..]| tables.contains(&Name::new(schema.clone(), table.clone())));
     if searched.is_empty() {
         return Ok(());
     }
-    let mut changed = Vec::new();
+    let changed = changed_stems(source, sides).await?;
+    let [default] = source.row("SELECT get_current_ts_config()").await?;
+    for [schema, table, name, named, is_column] in searched {
+        let table = Name::new(schema, table);
+        let mut used = BTreeSet::from_iter(named.split(['{', ',', '}']).filter(|it| changed.contains_key(it)));
+        if named == "{}" && !differences.is_agreed(Cause::Stems, &table.column(&name)) {
+            used.extend(changed.keys().copied().filter(|language| *language == default || is_column != "t"));
+            if is_column == "t" {
+                used.extend(languages_seen(source, &table, &name, &changed).await?);
+            }
+        }
+        if !used.is_empty() {
+            differences.add(Cause::Stems, table.column(&name), &format!("in {}", Vec::from_iter(used).join(", ")));
+        }
+    }
+    Ok(())
+}
+
+/// The languages in which the sides differ, each with stems that only the source makes.
+async fn changed_stems(source: &mut Session, sides: &mut Sides<'_>) -> Result<Changed, Stop> {
+    let mut changed = Changed::new();
     for (language, words) in WORDS {
-        let sql = format!("SELECT to_tsvector('pg_catalog.{language}', '{words}')");
-        let expected = match source.rows::<1>(&sql).await {
+        let sql = format!(
+            "SELECT word, strip(to_tsvector('pg_catalog.{language}', word)) FROM unnest(string_to_array('{words}', ' ')) word"
+        );
+        let mut expected: Vec<[String; 2]> = match source.rows(&sql).await {
             // Its encoding lacks the letters of the language.
             Err(error) if error.sqlstate.starts_with("22") => continue,
             rows => rows?,
         };
-        if sides.rows::<1>(&sql).await? != expected {
-            changed.push(language);
+        let found = sides.rows(&sql).await?;
+        expected.retain(|row| !found.contains(row));
+        if !expected.is_empty() {
+            changed.insert(language, expected.into_iter().map(|[_, stem]| stem).collect());
         }
     }
-    for [schema, table, name, named] in searched {
-        let is_used = |language: &&str| named == "{}" || named.split(['{', ',', '}']).any(|it| it == *language);
-        let used = Vec::from_iter(changed.iter().copied().filter(is_used));
-        if !used.is_empty() {
-            differences.add(Cause::Stems, Name::new(schema, table).column(&name), &format!("in {}", used.join(", ")));
+    Ok(changed)
+}
+
+/// A vector does not say by which configuration it was made. A language shows by one of its changed stems, or by a stem
+/// that it makes of the row's other columns and the default configuration does not.
+async fn languages_seen(
+    source: &mut Session,
+    table: &Name,
+    column: &String,
+    changed: &Changed,
+) -> Result<Vec<&'static str>, Stop> {
+    let patterns = Vec::from_iter(changed.values().map(|stems| (column, stems.join("|"))));
+    let mut seen = Vec::new();
+    for (language, [stem]) in changed.keys().zip(find(source, table, &patterns).await?) {
+        let sql = format!(
+            "SELECT EXISTS (SELECT FROM (SELECT {}::text, left((to_jsonb(t.*) - {})::text, {STEMMED_LENGTH}) \
+               FROM ONLY {} t LIMIT {SAMPLE_ROWS}) s (vector, body), unnest(to_tsvector('{language}', body)) stem \
+             WHERE strpos(vector, quote_literal(lexeme)) > 0 \
+             AND lexeme <> ALL (tsvector_to_array(to_tsvector(body) || to_tsvector('simple', body))))",
+            identifier(column),
+            literal(column),
+            table.sql()
+        );
+        if !stem.is_empty() || source.row(&sql).await? == ["t"] {
+            seen.push(*language);
         }
     }
-    Ok(())
+    Ok(seen)
 }
