@@ -19,7 +19,7 @@ use quorate_types::{Type, interrupt};
 #[derive(quorate_derive::SendSync)]
 pub(super) struct Portal {
     pub ty: Type,
-    /// Only one statement of a session runs at a time, so nobody waits for this lock.
+    /// Only one statement of a session runs at a time, so this lock is never contended.
     state: Mutex<State>,
 }
 
