@@ -30,7 +30,7 @@ const UNMARKED: &[&str] = &["SELECT", "TABLE", "FETCH", "BEGIN", "SET TRANSACTIO
 
 /// Parts of statements, with the kind of the messages that only Quorate sends for them.
 const MOVES_ROWS: [(&str, char); 8] = [
-    (" TYPE ", 'U'),
+    (" ALTER COLUMN ", 'U'),
     (" ADD COLUMN ", 'U'),
     (" ATTACH PARTITION ", 'I'),
     (" DETACH PARTITION ", 'D'),
@@ -74,12 +74,11 @@ struct Line {
     text: String,
 }
 
-/// The lines before a mark, and the marks of their transactions.
+/// The lines before a mark.
 #[derive(Default)]
 struct Group {
     lines: Vec<Line>,
     mark: usize,
-    neighbours: Vec<usize>,
 }
 
 impl Player<'_> {
@@ -177,13 +176,16 @@ impl Player<'_> {
         let order =
             |groups: &[Group]| Answer::lines([format!("{:?}", Vec::from_iter(groups.iter().map(|it| it.mark)))]);
         self.same("order of the marks", order(&expected), order(&actual))?;
+        let mut has_moved = false;
         for (expected, mut actual) in expected.into_iter().zip(actual) {
-            let statements = actual.neighbours.iter().chain([&actual.mark]).map(|mark| &marks[*mark]);
-            let moves = |sql: &String| Vec::from_iter(MOVES_ROWS.iter().filter(|it| sql.contains(it.0)).map(|it| it.1));
-            let kinds: Vec<char> = statements.flat_map(moves).collect();
-            if !kinds.is_empty() && drop_surplus(&mut actual.lines, &expected.lines, &kinds) {
+            let kinds = Vec::from_iter(MOVES_ROWS.iter().filter(|it| marks[actual.mark].contains(it.0)).map(|it| it.1));
+            // The commit of moved rows may come many marks later.
+            let commits = actual.lines.iter().any(|line| line.kind == 'C');
+            if (has_moved || !kinds.is_empty()) && drop_surplus(&mut actual.lines, &expected.lines, &kinds) {
                 self.count(explained::MOVED_ROWS);
+                has_moved = true;
             }
+            has_moved &= !commits;
             self.record.messages += expected.lines.len() as u64;
             let context = format!("{}, in the stream of {}", marks[expected.mark], marks[0]);
             self.agree(&context, "stream", by_row(expected.lines), by_row(actual.lines))?;
@@ -257,8 +259,7 @@ struct Reader {
     relations: BTreeMap<u32, Relation>,
     groups: Vec<Group>,
     open: Group,
-    /// The first of `groups` that ends in the running transaction.
-    first: usize,
+    /// Whether the running transaction has changed another table than that of the marks.
     has_changes: bool,
 }
 
@@ -266,12 +267,8 @@ impl Reader {
     fn add(&mut self, message: Message) -> Result<(), String> {
         match message {
             Message::Relation(relation) => drop(self.relations.insert(relation.id, relation)),
-            Message::Begin { .. } => (self.first, self.has_changes) = (self.groups.len(), false),
+            Message::Begin { .. } => self.has_changes = false,
             Message::Commit { .. } => {
-                let marks = Vec::from_iter(self.groups[self.first..].iter().map(|group| group.mark));
-                for group in self.groups[self.first..].iter_mut().chain([&mut self.open]) {
-                    group.neighbours.extend(&marks);
-                }
                 if self.has_changes {
                     self.open.lines.push(Line { key: "~".to_owned(), kind: 'C', text: "commit".to_owned() });
                 }
