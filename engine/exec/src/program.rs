@@ -247,7 +247,8 @@ impl Program {
 
     /// Whether it locks rows only when they are asked for, and goes on past those that others have changed by then.
     pub fn locks_lazily(&self) -> bool {
-        crate::operator::locks_lazily(self)
+        let init = self.init.iter().map(|(_, tree)| tree);
+        self.lock().is_some() && self.source.iter().chain(&self.ctes).chain(init).all(|tree| tree.rechecks())
     }
 }
 
@@ -299,7 +300,17 @@ impl Tree {
         });
     }
 
-    pub(crate) fn lock(&self) -> Option<LockMode> {
+    /// Whether all its locks recheck the rows that have changed.
+    fn rechecks(&self) -> bool {
+        let own = match &self.step {
+            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.is_none(),
+            Step::LockRows(locking, _) => locking.recheck.is_some(),
+            _ => true,
+        };
+        own && self.inputs.iter().all(|input| stack::deeper(|| input.rechecks()))
+    }
+
+    fn lock(&self) -> Option<LockMode> {
         let own = match &self.step {
             Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.map(|lock| lock.mode),
             Step::LockRows(locking, _) => locking.marks.iter().map(|mark| mark.lock.mode).max(),

@@ -2,11 +2,13 @@
 
 use crate::Row;
 use crate::dml;
-use crate::eval::{Calls, Context, Env, abandon};
+use crate::eval::{Calls, Context, Env, abandon, nesting};
 use crate::operator::{Operator, Spool, run_init};
 use crate::program::Program;
 use crate::sequence;
+use crate::settings::Settings;
 use quorate_net::runtime::boxed;
+use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::PlanBody;
 use quorate_txn::{Client, Transaction};
 use quorate_types::Value;
@@ -74,7 +76,18 @@ impl Run {
 
     /// Declares that the caller is a cursor, which now wants `count` more rows.
     pub fn ask_for(&mut self, count: usize) {
-        self.env.asked_rows = Some(self.returned.saturating_add(count as u64));
+        self.env.asked_rows = Some(count as u64);
+    }
+
+    /// Goes on after other statements, under their settings. The query keeps its role. Its volatile routines read the newest state, so
+    /// they need the newest catalog.
+    pub fn resume(&mut self, settings: &Arc<Settings>, catalog: &Arc<CatalogView>) {
+        let catalog =
+            Some(catalog).filter(|it| self.program.calls.may_write() && !Arc::ptr_eq(it, &self.env.facts.catalog));
+        if catalog.is_some() || !Arc::ptr_eq(settings, &self.env.settings) {
+            self.env.settings = settings.clone();
+            nesting::derive(&mut self.env, catalog.cloned());
+        }
     }
 
     /// Replaces the parameters, as for the fields of each line of COPY.

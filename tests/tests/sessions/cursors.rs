@@ -94,26 +94,74 @@ fn a_cursor_goes_on_past_the_rows_that_others_have_changed() {
 }
 
 #[test]
-fn a_cursor_over_a_join_returns_each_pair_once() {
-    scene("", async |_, mut one, mut other| {
-        one.run(SETUP).await;
-        let query = "SELECT id * 10 + k FROM t, generate_series(1, 2) k WHERE id < 4 ORDER BY 1 FOR UPDATE OF t";
-        one.run(&format!("{READ_COMMITTED}; DECLARE c CURSOR FOR {query}")).await;
-        assert_eq!(fetch(&mut one, "3").await, [11, 12, 21]);
-        other.run("UPDATE t SET n = 1 WHERE id = 3").await;
-        assert_eq!(fetch(&mut one, "ALL").await, [22, 31, 32]);
-    });
+fn a_recheck_keeps_the_rows_of_the_tables_that_are_not_locked() {
+    let query = "SELECT u.id * 10 + t.n FROM t JOIN u ON u.t = t.id AND t.n < u.id ORDER BY u.id FOR UPDATE OF t";
+    for open in openings(query) {
+        scene("", async |_, mut one, mut other| {
+            one.run(&format!("{SETUP}; CREATE TABLE u (id, t) AS VALUES (1, 1), (2, 2), (3, 1), (4, 3), (5, 3)")).await;
+            one.run(&format!("{READ_COMMITTED}; {open}")).await;
+            assert_eq!(fetch(&mut one, "1").await, [10]);
+            other.run("CREATE INDEX ON t (n)").await;
+            other.run("DELETE FROM u WHERE id = 1; INSERT INTO u VALUES (6, 2); UPDATE t SET n = 1 WHERE id = 2").await;
+            other.run("UPDATE t SET n = 4 WHERE id = 3").await;
+            assert_eq!(fetch(&mut one, "ALL").await, [21, 30, 54], "{open}");
+        });
+    }
 }
 
 #[test]
-fn a_fetch_locks_the_rows_again_that_a_rollback_has_released() {
-    scene("", async |_, mut one, mut other| {
-        one.run(SETUP).await;
-        one.run(&format!("{READ_COMMITTED}; DECLARE c CURSOR FOR SELECT id * 10 + n FROM t ORDER BY id FOR UPDATE"))
+fn a_cursor_with_a_volatile_routine_rechecks_its_rows() {
+    for open in openings("SELECT shown(id, n) FROM t WHERE id < 5 ORDER BY id FOR UPDATE SKIP LOCKED") {
+        scene("", async |_, mut one, mut other| {
+            one.run(SETUP).await;
+            one.run(
+                "CREATE FUNCTION shown(a int, b int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN a * 10 + b; END'",
+            )
             .await;
-        one.run("MOVE 40 c; SAVEPOINT s; MOVE 1 c; ROLLBACK TO s").await;
-        other.run("UPDATE t SET n = 7 WHERE id = 42").await;
-        assert_eq!(fetch(&mut one, "1").await, [427]);
+            one.run(&format!("{READ_COMMITTED}; {open}")).await;
+            assert_eq!(fetch(&mut one, "1").await, [10]);
+            one.run("SELECT FROM t").await;
+            assert_eq!(locked_rows(&mut other).await, 1, "{open}");
+            other.run("UPDATE t SET n = 7 WHERE id = 3").await;
+            assert_eq!(fetch(&mut one, "ALL").await, [20, 37, 40], "{open}");
+        });
+    }
+}
+
+#[test]
+fn a_fetch_waits_only_for_its_own_row() {
+    for open in openings("SELECT id FROM t ORDER BY id FOR UPDATE") {
+        scene("", async |_, mut one, mut other| {
+            one.run(SETUP).await;
+            other.run(&format!("{READ_COMMITTED}; SELECT FROM t WHERE id = 42 FOR UPDATE")).await;
+            one.run(&format!("{READ_COMMITTED}; {open}; MOVE 40 c; SET lock_timeout = '1s'")).await;
+            assert_eq!(fetch(&mut one, "1").await, [41]);
+            assert_eq!(one.code("FETCH 1 c").await, "55P03", "{open}");
+        });
+    }
+}
+
+#[test]
+fn a_fetch_does_not_bring_back_earlier_settings() {
+    for open in openings("SELECT id, set_config($v$app.x$v$, id::text, true) FROM t FOR UPDATE") {
+        scene("", async |_, mut one, _| {
+            one.run(&format!("{SETUP}; CREATE ROLE low")).await;
+            one.run(&format!("BEGIN; {open}; SET app.tenant = 7; SET ROLE low; FETCH 1 c")).await;
+            assert_eq!(one.number("current_setting('app.tenant')").await, 7, "{open}");
+            assert_eq!(one.code("TABLE t").await, "42501", "{open}");
+        });
+    }
+}
+
+#[test]
+fn a_rollback_closes_the_cursors_since_its_savepoint() {
+    scene("", async |_, mut one, _| {
+        one.run(SETUP).await;
+        for open in openings("SELECT id FROM t FOR UPDATE") {
+            one.run(&format!("BEGIN; SAVEPOINT s; {open}; ROLLBACK TO s")).await;
+            assert_eq!(one.code("FETCH 1 c").await, "34000", "{open}");
+            one.run("ROLLBACK").await;
+        }
     });
 }
 

@@ -117,8 +117,6 @@ pub struct Transaction {
     progress: OnceLock<Arc<Progress>>,
     /// The number of lock requests so far.
     pub(super) lock_requests: u32,
-    /// How often it has released locks before its end.
-    pub(super) lock_releases: u32,
     /// How often the running scan has moved S and begun its page again.
     pub(super) rescans: u8,
     /// The most keys in the next round of gets, judged by the sizes of the last one's values.
@@ -189,7 +187,6 @@ impl Transaction {
             subjects: Vec::new(),
             progress: OnceLock::new(),
             lock_requests: 0,
-            lock_releases: 0,
             rescans: 0,
             get_width: usize::MAX,
             locks_at_read_id: 0,
@@ -410,7 +407,6 @@ impl Transaction {
     pub async fn unlock_since(&mut self, mark: Mark) {
         let (after, up_to) = (mark.locks.max(self.kept_locks), self.lock_requests);
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
-        self.lock_releases = self.lock_releases.wrapping_add(1);
         self.known = Known::default();
         self.memory.unlock_after(after);
         self.follows_changes_since(after);
@@ -419,11 +415,6 @@ impl Transaction {
             let since = async move { unlock(&router, span, || Request::UnlockSince { attempt, after, up_to }).await };
             self.now_or_later(*range, Box::pin(since)).await;
         }
-    }
-
-    /// A number that changes whenever [`Transaction::unlock_since`] releases locks.
-    pub fn lock_releases(&self) -> u32 {
-        self.lock_releases
     }
 
     /// Whether the transaction tracks the grants of its locks, and checks them when it ends.

@@ -13,15 +13,13 @@
 //!
 //! Invariant: a rollback reuses positions, so a snapshot that was taken after its mark is not used again.
 
-use super::catalog::Relied;
 use super::handle::Transaction;
 use super::options::{Isolation, Mark};
 use super::overlay::NEWEST;
+use crate::TxnId;
 use crate::error::{Error, Result};
-use crate::{DEFINITION, ReadSpan, TxnId};
 use quorate_storage::mutation::planted;
 use std::ops::{Deref, DerefMut};
-use std::sync::Arc;
 
 /// Stands for the S of a deferred start until that is chosen.
 const UNCHOSEN: TxnId = TxnId(u64::MAX);
@@ -147,24 +145,14 @@ impl Transaction {
         self.move_read_id(reading.read_id).await
     }
 
-    /// The own writes of `snapshot` over a fresh S, for a query at READ COMMITTED that goes on past a newer row. Its statement may be
-    /// over, so the caller names the definitions that the query was planned with.
+    /// The own writes of `snapshot` over a fresh S, at which a query at READ COMMITTED can lock the rows that have changed since.
     ///
     /// # Errors
-    /// [`Error::RestartStatement`] if one of them has changed; otherwise as [`Transaction::catch_up_inside`].
+    /// As [`Transaction::catch_up_inside`].
     #[crate::boxed]
-    pub async fn renew_snapshot(&mut self, snapshot: Snapshot, relied: &[Relied]) -> Result<Snapshot> {
-        debug_assert!(self.has_firm_locks());
+    pub async fn renew_snapshot(&mut self, snapshot: Snapshot) -> Result<Snapshot> {
+        debug_assert!(self.options.isolation == Isolation::ReadCommitted);
         self.catch_up_inside().await?;
-        let since = self.resolved(snapshot).read_id;
-        if self.newer_catalog > since {
-            let columns = Some(Arc::from([DEFINITION]));
-            let read = |it: &Relied| ReadSpan { span: it.span.clone(), columns: columns.clone(), since: Some(since) };
-            let reads = relied.iter().map(read).collect();
-            if !self.client.coordinator().refresh(self.meta(), reads, since, self.read_id, false).await? {
-                return Err(Error::RestartStatement);
-            }
-        }
         Ok(Snapshot { read_id: self.read_id, ..snapshot })
     }
 

@@ -133,7 +133,7 @@ pub struct Env {
     pub settings: Arc<Settings>,
     /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
     pub row_by_row: bool,
-    /// For the query of a cursor: the number of its rows that have been asked for so far.
+    /// For the query of a cursor: the rows that the running fetch still wants locked.
     pub(crate) asked_rows: Option<u64>,
     /// The statement's position in the stack of routine calls.
     pub(crate) nesting: super::Nesting,

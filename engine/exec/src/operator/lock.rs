@@ -3,7 +3,7 @@
 //! The input has read a row without a lock, so another transaction may have changed it since:
 //!
 //! ```text
-//!   READ COMMITTED    the statement starts again, or a cursor goes on as `lazy_lock.rs` says
+//!   READ COMMITTED    the statement starts again, unless the plan has a recheck, as that of a cursor has
 //!   REPEATABLE READ   40001
 //!   SERIALIZABLE      the input runs again at a newer S if no row has come out yet, and 40001 otherwise
 //! ```
@@ -12,17 +12,18 @@
 //!
 //! Invariant: a row that comes out was computed from the values that its stored rows have under their locks.
 
+use super::recheck::{recheck, refresh};
 use super::scan::{has_moved, hold, lock_request, locks_rows};
 use super::subquery::is_repeatable;
 use super::{BATCH, Operator};
 use crate::Row;
-use crate::catalog::{enter_partition, relied_spans};
+use crate::catalog::enter_partition;
 use crate::eval::{Context, Env};
 use crate::keys::ScanLayout;
 use crate::program::{Step, Tree};
-use bytes::Bytes;
+use quorate_net::runtime::boxed;
 use quorate_planner::plan::partition::Route;
-use quorate_planner::plan::{LockRows, MarkedLeaf, RowMark, is_identical};
+use quorate_planner::plan::{LockRows, MarkedLeaf, PlanBody, RowMark};
 use quorate_txn::{Error as TxnError, LockWait, Reliance, RetryReason, Snapshot};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Value, interrupt, stack};
@@ -57,14 +58,16 @@ pub struct LockOperator {
     /// The last lock has failed, because S could not move past a change of a row that was read.
     is_outdated: bool,
     /// This run of the input has given a row that was skipped for its newer version.
-    pub(super) has_skipped_newer: bool,
+    has_skipped_newer: bool,
     has_begun: bool,
-    /// The most rows to lock at once, where a cursor decides that.
-    pub(super) batch: Option<u64>,
-    /// At READ COMMITTED, SKIP LOCKED passes the rows that have changed, and does not start again.
-    pub(super) skips_newer: bool,
-    /// The snapshot of those locks once it has passed such a row. The input keeps its own.
+    /// The rows that have come out beyond those that a cursor has asked for: for OFFSET, or for an operator above that needs many.
+    overdrawn: u64,
+    /// Whether a changed row is rechecked.
+    rechecks: bool,
+    /// The snapshot of the locks once they have met such a row. The input keeps its own.
     lock_snapshot: Option<Snapshot>,
+    /// For the rows that are being locked: the slots that have got newer values.
+    changed: BTreeMap<usize, BTreeSet<usize>>,
 }
 
 /// Stored rows of one table or partition that are locked together.
@@ -90,22 +93,11 @@ impl LockOperator {
             is_outdated: false,
             has_skipped_newer: false,
             has_begun: false,
-            batch: None,
-            skips_newer: false,
+            overdrawn: 0,
+            rechecks: false,
             lock_snapshot: None,
+            changed: BTreeMap::new(),
         }
-    }
-
-    /// Goes back to the beginning of the input.
-    pub(super) fn rewind(&mut self) {
-        *self = LockOperator { wanted: self.wanted, ..LockOperator::new(self.tree.clone()) };
-    }
-
-    /// Takes back rows that came out last, to lock them again.
-    pub(super) fn put_back(&mut self, mut rows: Vec<Row>) {
-        self.returned -= rows.len() as u64;
-        rows.extend(self.rest.by_ref());
-        self.rest = rows.into_iter();
     }
 
     /// See `Operator::expect`.
@@ -123,13 +115,15 @@ impl LockOperator {
         if let Some(limit) = &locking.limit {
             self.wanted = context.env.look(limit, &[])?.as_i64().map(|limit| limit.max(0) as u64);
         }
+        let is_query = matches!(context.program.plan.body, PlanBody::Query(_));
+        self.rechecks = locking.recheck.is_some() && is_query && context.txn.has_firm_locks();
         self.in_order = if locking.is_ordered { MOST_IN_ORDER } else { 0 };
         let input = &tree.inputs[0];
-        let mut runs = if !self.skips_newer && is_repeatable(input) && !keeps_rows(input) { MOST_RUNS } else { 1 };
+        let mut runs = if is_repeatable(input) && !keeps_rows(input) { MOST_RUNS } else { 1 };
         loop {
             let stops_at_newer = runs == MOST_RUNS;
             runs -= 1;
-            if let Some(wanted) = self.wanted.or(self.batch) {
+            if let Some(wanted) = self.wanted.or(context.env.asked_rows) {
                 self.input.expect(usize::try_from(wanted).unwrap_or(BATCH));
             }
             let saved = if runs > 0 { context.txn.save_reads() } else { None };
@@ -157,14 +151,7 @@ impl LockOperator {
                 let Some(batch) = self.input.next(context).await? else { return Ok(None) };
                 self.rest = batch.into_iter();
             }
-            let most = match self.wanted {
-                Some(wanted) if wanted > self.returned => wanted - self.returned,
-                Some(wanted) => on_demand(self.returned - wanted),
-                None if self.batch.is_some() => u64::MAX,
-                None if context.env.row_by_row && locking.marks[0].lock.must_hold => on_demand(self.returned),
-                None => u64::MAX,
-            };
-            let most = self.batch.map_or(most, |batch| batch.min(most));
+            let most = self.batch_size(locking, context);
             let mut rows: Vec<Option<Row>> =
                 self.rest.by_ref().take(most.min(BATCH as u64) as usize).map(Some).collect();
             for (mark, layouts) in locking.marks.iter().zip(layouts) {
@@ -175,11 +162,38 @@ impl LockOperator {
             if stops_at_newer && self.has_skipped_newer {
                 return Ok(None);
             }
+            for (at, changed) in std::mem::take(&mut self.changed) {
+                if let (Some(steps), Some(row)) = (&locking.recheck, rows[at].take()) {
+                    rows[at] = boxed(|| recheck(steps, row, changed, context)).await?;
+                }
+            }
             let rows: Vec<Row> = rows.into_iter().flatten().collect();
-            self.returned += rows.len() as u64;
+            self.count(rows.len() as u64, context.env);
             if !rows.is_empty() {
                 return Ok(Some(rows));
             }
+        }
+    }
+
+    /// The most rows to lock at once.
+    fn batch_size(&self, locking: &LockRows, context: &Context<'_>) -> u64 {
+        let asked = context.env.asked_rows.map(|asked| if asked > 0 { asked } else { on_demand(self.overdrawn) });
+        let most = match self.wanted {
+            Some(wanted) if wanted > self.returned => wanted - self.returned,
+            Some(wanted) => on_demand(self.returned - wanted),
+            None if asked.is_none() && context.env.row_by_row && locking.marks[0].lock.must_hold => {
+                on_demand(self.returned)
+            }
+            None => u64::MAX,
+        };
+        asked.map_or(most, |asked| asked.min(most))
+    }
+
+    fn count(&mut self, rows: u64, env: &mut Env) {
+        self.returned += rows;
+        if let Some(asked) = &mut env.asked_rows {
+            self.overdrawn = if *asked > 0 { 0 } else { self.overdrawn + rows };
+            *asked = asked.saturating_sub(rows);
         }
     }
 
@@ -244,53 +258,35 @@ impl LockOperator {
         }
         let mut done = 0;
         while done < group.keys.len() {
-            let keys = &group.keys[done..];
-            let snapshot = self.lock_snapshot.filter(|_| scan.skips_locked()).or(context.env.snapshot);
+            let (keys, snapshot) = (&group.keys[done..], self.lock_snapshot.or(context.env.snapshot));
             let values = context.reader_at(snapshot).get_part(keys, lock_request(scan.lock), &layout.used).await;
-            if self.skips_newer && scan.skips_locked() && matches!(values, Err(TxnError::RestartStatement)) {
-                self.lock_snapshot = Some(renewed(snapshot, context).await?);
+            if let (Err(TxnError::RestartStatement), Some(snapshot), true) = (&values, snapshot, self.rechecks) {
+                self.lock_snapshot = Some(context.txn.renew_snapshot(snapshot).await?);
                 continue;
             }
             self.is_outdated = matches!(values, Err(TxnError::Retry(RetryReason::ReadConflict)));
-            let may_differ = scan.skips_locked() && (self.lock_snapshot.is_some() || has_moved(context));
+            let may_differ = self.lock_snapshot.is_some() || scan.skips_locked() && has_moved(context);
             for value in values? {
                 let (key, places) = (&group.keys[done], &group.rows[done]);
                 done += 1;
                 let is_held = value.is_some() && hold(scan, key, context)?;
                 for at in places {
-                    let is_newer = match (&value, &rows[*at]) {
-                        (Some(value), Some(row)) if may_differ => differs(leaf, layout, value, row)?,
-                        _ => false,
+                    let changed = match (&value, &mut rows[*at]) {
+                        (Some(value), Some(row)) if may_differ => refresh(leaf, layout, value, row)?,
+                        _ => Vec::new(),
                     };
-                    self.has_skipped_newer |= is_newer;
-                    if is_newer || !is_held {
+                    let is_skipped = !changed.is_empty() && !self.rechecks;
+                    self.has_skipped_newer |= is_skipped;
+                    if is_skipped || !is_held {
                         rows[*at] = None;
+                    } else if !changed.is_empty() {
+                        self.changed.entry(*at).or_default().extend(changed);
                     }
                 }
             }
         }
         Ok(())
     }
-}
-
-/// A snapshot of the running query, moved past all commits so far.
-pub(super) async fn renewed(snapshot: Option<Snapshot>, context: &mut Context<'_>) -> Result<Snapshot> {
-    let snapshot = snapshot.ok_or_else(|| Error::internal("a query that locks rows has no snapshot"))?;
-    let relied = relied_spans(&context.program.plan);
-    Ok(context.txn.renew_snapshot(snapshot, &relied).await?)
-}
-
-/// The keys of the stored rows that are locked for `row`.
-pub(super) fn locked_keys(tree: &Tree, row: &[Value], env: &Env) -> Result<Vec<Vec<u8>>> {
-    let Step::LockRows(locking, layouts) = &tree.step else { return Ok(Vec::new()) };
-    let mut keys = Vec::with_capacity(layouts.len());
-    for (mark, layouts) in locking.marks.iter().zip(layouts) {
-        if !row[mark.witness].is_null() {
-            let leaf = leaf_of(&mark.route, row, env)?;
-            keys.push(key_of(&mark.leaves[leaf], &layouts[leaf], row));
-        }
-    }
-    Ok(keys)
 }
 
 fn leaf_of(mut route: &Route, row: &[Value], env: &Env) -> Result<usize> {
@@ -312,14 +308,8 @@ fn key_of(leaf: &MarkedLeaf, layout: &ScanLayout, row: &[Value]) -> Vec<u8> {
     layout.index.prefix_key(&values)
 }
 
-/// Whether a stored row has other values than those that `row` was made of.
-fn differs(leaf: &MarkedLeaf, layout: &ScanLayout, stored: &Bytes, row: &[Value]) -> Result<bool> {
-    let stored = layout.decode_row(stored)?;
-    Ok(layout.row_columns.iter().any(|(_, at, ty)| !is_identical(&stored[*at], &row[leaf.slots[*at]], ty)))
-}
-
 /// Whether rows that a tree reads outlive its operators, so that a second run would not read them again.
-pub(super) fn keeps_rows(tree: &Tree) -> bool {
+fn keeps_rows(tree: &Tree) -> bool {
     matches!(tree.step, Step::CteScan(_) | Step::Probe(..) | Step::HashJoin { reuse: true, .. })
         || tree.inputs.iter().any(|input| stack::deeper(|| keeps_rows(input)))
 }

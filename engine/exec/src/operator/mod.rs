@@ -5,7 +5,7 @@
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
 //!   joins      join/ (nested loop, hash, lookup)
 //!   whole      sort.rs, aggregate/, set.rs (distinct, append, set operations), window/
-//!   locks      lock.rs (row locks that the scans cannot take), lazy_lock.rs (those of cursors)
+//!   locks      lock.rs (row locks that the scans cannot take), recheck.rs (rows that change before them)
 //!   subquery   apply.rs (in expressions), collect.rs (init plans), probe.rs (relations cached by key)
 //!   batches    subquery.rs and batching.rs (shared reads of correlated subqueries and LATERAL)
 //!   caches     memoize.rs (their rows by distinct outer values, or for all of them in one pass)
@@ -21,13 +21,13 @@ mod batching;
 mod collect;
 pub(super) mod column;
 mod join;
-mod lazy_lock;
 mod leaf;
 mod lock;
 mod memoize;
 mod probe;
 mod project_set;
 mod pull;
+mod recheck;
 mod recursive;
 mod rowwise;
 mod scan;
@@ -54,7 +54,6 @@ pub use batching::Batching;
 pub use collect::{run_init, run_init_up_to, subquery_value};
 pub use column::Suitability;
 pub use join::hash::{Hashed, Table, table};
-pub(crate) use lazy_lock::locks_lazily;
 pub use scan::ScanOperator;
 pub use scan::reduced::{Evaluation, next_piece};
 pub use scan::uses::adapt_scans;
@@ -85,7 +84,6 @@ enum State {
     ProjectSet(Box<project_set::ProjectSet>),
     Gate(Box<rowwise::Gate>),
     Lock(Box<lock::LockOperator>),
-    LazyLock(Box<lazy_lock::LazyLock>),
     Limit(Box<rowwise::Limit>),
     NestedLoop(Box<join::NestedLoop>),
     HashJoin(Box<join::hash::HashJoin>),
@@ -168,7 +166,6 @@ impl Operator {
             State::ProjectSet(operator) => boxed(|| operator.next(context)),
             State::Gate(operator) => boxed(|| operator.next(context)),
             State::Lock(operator) => boxed(|| operator.next(context)),
-            State::LazyLock(operator) => boxed(|| operator.next(context)),
             State::Limit(operator) => boxed(|| operator.next(context)),
             State::NestedLoop(operator) => boxed(|| operator.next(context)),
             State::HashJoin(operator) => boxed(|| operator.next(context)),
@@ -214,7 +211,6 @@ impl Operator {
             State::Scan(scan) => scan.expect(rows),
             State::Rowwise(operator) => operator.expect(rows),
             State::Lock(operator) => operator.expect(rows),
-            State::LazyLock(operator) => operator.expect(rows),
             State::Gate(gate) => gate.expect(rows),
             State::NestedLoop(join) => join.expect(rows),
             State::HashJoin(join) => join.expect(rows),
@@ -262,7 +258,6 @@ impl State {
             Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(own))),
             Step::Gate(_) => State::Gate(Box::new(rowwise::Gate::new(own))),
             Step::ProjectSet(_) => State::ProjectSet(Box::new(project_set::ProjectSet::new(own))),
-            Step::LockRows(locking, _) if locking.is_lazy => State::LazyLock(Box::new(lazy_lock::LazyLock::new(own))),
             Step::LockRows(..) => State::Lock(Box::new(lock::LockOperator::new(own))),
             Step::Limit(..) => State::Limit(Box::new(rowwise::Limit::new(own))),
             Step::NestedLoop { .. } => State::NestedLoop(Box::new(join::NestedLoop::new(own))),

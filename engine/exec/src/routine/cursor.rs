@@ -166,6 +166,16 @@ impl SessionState {
         Ok(rows)
     }
 
+    /// A position among the cursors that routines open, for a savepoint.
+    pub fn cursor_mark(&self) -> u64 {
+        self.routines.cursors().mark()
+    }
+
+    /// Closes the cursors that routines have opened since a mark.
+    pub fn close_cursors_since(&self, mark: u64) {
+        self.routines.cursors().close_since(mark);
+    }
+
     /// The client's CLOSE of such a cursor, or of all. Returns whether there was any.
     pub fn close_cursor(&self, name: Option<&str>) -> bool {
         let mut cursors = self.routines.cursors();

@@ -1,6 +1,6 @@
 //! The rows of a cursor or FOR loop.
 //!
-//! A query that locks rows runs as they are fetched, as in PostgreSQL. Any other is read at once, and so is one that cannot be suspended;
+//! A query that locks rows runs as they are fetched, as in PostgreSQL. Any other is read at once, and so is one that could not recheck a row;
 //! a row that such a query has locked is left out if the transaction changes it before it is fetched.
 
 use super::assign::fields_of;
@@ -12,7 +12,7 @@ use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
 use crate::run::{Outcome, Run};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
-use quorate_txn::{Error as TxnError, RetryReason};
+use quorate_txn::{Client, Error as TxnError, RetryReason, Transaction};
 use quorate_types::error::{Error, Result, SqlState, wants_restart};
 use quorate_types::{Type, interrupt};
 
@@ -105,19 +105,7 @@ impl Rest {
                 }
                 Ok(None)
             }
-            (Rest::Query(run), Some(txn)) => {
-                // The query keeps the settings of its OPEN: it may run with rights that the fetching code lacks.
-                nesting::follow(env)?;
-                let settings = env.effects.get_mut().nested.settings.take();
-                run.ask_for(count);
-                env.exchange(run.env_mut());
-                let outcome = run.next(txn, host.client).await;
-                env.exchange(run.env_mut());
-                let nested = &mut env.effects.get_mut().nested;
-                nested.settings = nested.settings.take().or(settings);
-                let rows = if let Outcome::Rows(rows) = outcome? { Some(rows) } else { None };
-                nesting::follow(env).map(|()| rows)
-            }
+            (Rest::Query(run), Some(txn)) => pull(run, count, (txn, host.client), env).await,
             (Rest::Query(_), None) => Err(Error::unsupported(
                 "a cursor that locks rows cannot be fetched here",
                 "In an index, a generated column, a partition key or the SFUNC of an aggregate, a function can only compute.",
@@ -126,4 +114,29 @@ impl Rest {
             (Rest::Outdated, _) => Err(TxnError::Retry(RetryReason::ReadConflict).into()),
         }
     }
+}
+
+/// The next rows of a suspended query, for a fetch inside `env`.
+async fn pull(
+    run: &mut Run,
+    count: usize,
+    (txn, client): (&mut Transaction, &Client),
+    env: &mut Env,
+) -> Result<Option<Vec<Row>>> {
+    nesting::follow(env)?;
+    // A query with the rights of another role shares no settings with the code that fetches from it, in either direction.
+    let is_foreign = run.env().facts.actor.role != env.facts.actor.role;
+    let settings = if is_foreign { run.env().settings.clone() } else { env.settings.clone() };
+    let hidden = is_foreign.then(|| env.effects.get_mut().nested.settings.take());
+    run.resume(&settings, &env.facts.catalog);
+    run.ask_for(count);
+    env.exchange(run.env_mut());
+    let outcome = run.next(txn, client).await;
+    env.exchange(run.env_mut());
+    if let Some(hidden) = hidden {
+        let effects = env.effects.get_mut();
+        (effects.settings, effects.nested.settings) = (None, hidden);
+    }
+    let rows = if let Outcome::Rows(rows) = outcome? { Some(rows) } else { None };
+    nesting::follow(env).map(|()| rows)
 }

@@ -25,7 +25,7 @@ use quorate_planner::compile;
 use quorate_planner::parser::plpgsql::Purpose;
 use quorate_planner::parser::{self, Statement, StatementKind};
 use quorate_planner::plan::{Ddl, Expr, Need, Plan, PlanBody, explain};
-use quorate_txn::{Client, Error as TxnError, Gate, LockWait, Transaction};
+use quorate_txn::{Client, Error as TxnError, Gate, Isolation, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{RowType, Type, Value};
 use std::sync::Arc;
@@ -195,9 +195,7 @@ fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, purpose: Purpose) -> Result
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
         _ => Some(program.plan.tag),
     };
-    // A volatile routine may change the catalog, which the plan of a suspended query no longer follows.
-    let is_lazy =
-        is_query && matches!(purpose, Purpose::Cursor) && !program.calls.may_write() && program.locks_lazily();
+    let is_lazy = is_query && matches!(purpose, Purpose::Cursor) && program.locks_lazily();
     Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables, keys, is_lazy })
 }
 
@@ -288,6 +286,9 @@ pub(super) async fn run(
     if compiled.is_lazy {
         txn.fix_start().await?;
         txn.keep_snapshot();
+        if txn.isolation() == Isolation::ReadCommitted {
+            run.retry_steps();
+        }
         let own = run.env_mut();
         (own.snapshot, own.row_by_row) = (Some(txn.snapshot()), true);
         done.rest = Rest::Query(Box::new(run));

@@ -4,12 +4,13 @@
 //!   Limit ── LockRows ── Sort ── Join ── Scan      in general: the rows carry their keys up to LockRows
 //!   Limit ── Scan with Lock                        where no operator drops or reorders the scan's rows
 //! ```
-//! The second form saves a request, and reads the newest version of a row in the first place. It cannot go on past a newer row at
-//! READ COMMITTED, so a query that is fetched bit by bit has the first.
+//! The second form saves a request, and reads the newest version of a row in the first place. Only the first can recheck a
+//! changed row (`recheck.rs`), so a query that is fetched bit by bit has that one.
 //!
 //! Invariant: both forms lock the same rows.
 
 use super::build::{Built, Planner, Want};
+use super::recheck::Recheck;
 use super::scan::access;
 use crate::catalog::Table;
 use crate::plan::logical::{Col, ColId, Rel, collect_columns, columns_of, renumber};
@@ -59,7 +60,7 @@ impl Planner {
         let limit = want.limit.clone().filter(|_| !skips && !self.options.meets_own_writes);
         let mut below =
             Want { limit, expected: self.rows_read(want), skipped: 0.0, ..want.clone() }.and_exprs(&condition);
-        let carried = self.carried(&tables, (&input, &conjuncts), want);
+        let mut carried = self.carried(&tables, (&input, &conjuncts), want);
         let is_lazy = self.options.is_cursor || skips && want.limit.is_none();
         let may_push = tables.len() == 1 && condition.is_none() && !self.options.is_cursor;
         // A scan that locks by itself need not decode the carried columns.
@@ -69,6 +70,17 @@ impl Planner {
             if lock_in_scans(&mut built, want, is_lazy) {
                 self.fired = self.fired.union(rules);
                 return Ok(built);
+            }
+        }
+        let mut recheck = None;
+        if is_lazy && condition.is_none() {
+            let mut needed = want.columns.clone();
+            let only_skips = tables.iter().all(|marked| marked.lock.wait == LockWait::SkipLocked);
+            recheck = Some(Recheck::of(&input, &conjuncts, &mut needed)).filter(|it| only_skips || it.is_complete());
+            if recheck.is_some() {
+                let locked = tables.iter().flat_map(|marked| &marked.columns).map(|col| col.id);
+                carried.extend(locked.filter(|id| needed.contains(id)));
+                below.columns.extend(needed);
             }
         }
         below.columns.extend(&carried);
@@ -82,7 +94,7 @@ impl Planner {
             condition: condition.map(|condition| self.slots(condition, &built.layout)).transpose()?,
             limit: want.limit.clone().filter(|_| has_order(&built, want)),
             is_ordered,
-            is_lazy,
+            recheck: recheck.map(|recheck| self.recheck_steps(recheck, &built.layout)).transpose()?,
         });
         let (types, rows) = (built.node.types.clone(), built.node.rows);
         built.node = Node { kind: NodeKind::LockRows { input: Box::new(built.node), locking }, types, rows };

@@ -12,6 +12,7 @@
 //!             limit        how many rows are needed at all            extend     computed columns
 //!             window       window functions                           parts      WITH queries that change rows
 //!             lock         row locks: in scans, or above them
+//!             recheck      the expressions that a cursor evaluates again for a changed row
 //!        ─► constants expressions that read no row are computed once
 //!        ─► Node      columns become slots, unused ones are gone
 //! ```
@@ -38,6 +39,7 @@ mod join;
 mod limit;
 mod lock;
 mod parts;
+mod recheck;
 mod recursion;
 mod rewrite;
 mod scan;

@@ -42,8 +42,28 @@ pub struct LockRows {
     pub limit: Option<Expr>,
     /// The query has ORDER BY, by which applications avoid deadlocks.
     pub is_ordered: bool,
-    /// The caller decides how many rows are locked, and may take its time: a cursor, or SKIP LOCKED without a limit.
-    pub is_lazy: bool,
+    /// For a query whose caller may take its rows bit by bit, and which therefore cannot start again: how to bring a row up to date
+    /// after the locked columns have been replaced by their newest values.
+    pub recheck: Option<Vec<RecheckStep>>,
+}
+
+/// A part of the query below `LockRows` that depends on the locked rows.
+#[derive(Debug)]
+pub struct RecheckStep {
+    /// The step is taken if one of these slots has changed.
+    pub reads: Vec<usize>,
+    pub action: RecheckAction,
+}
+
+/// See [`RecheckStep`].
+#[derive(Debug)]
+pub enum RecheckAction {
+    /// The row is dropped unless this still holds.
+    Test(Expr),
+    /// This slot is computed again.
+    Compute(usize, Expr),
+    /// The slots feed a subquery or an outer join, which cannot be run for one row. Only SKIP LOCKED has this step, and skips the row.
+    Skip,
 }
 
 /// A table of FROM whose rows are locked.

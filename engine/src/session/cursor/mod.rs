@@ -200,6 +200,7 @@ impl Session {
     /// Runs FETCH or MOVE on a cursor that a routine has opened.
     async fn fetch_of_routine(&mut self, name: &str, direction: Direction, skip: bool) -> Result<Execution, Error> {
         self.state.cursor_columns(name).ok_or_else(|| no_cursor(name))?;
+        self.follow_lock_timeout();
         let (mut env, mut left) = (self.env(Vec::new())?, self.time_left());
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut()).ok_or_else(|| no_cursor(name))?;
         let fetched = {

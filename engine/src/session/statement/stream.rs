@@ -115,7 +115,19 @@ impl Session {
         }
     }
 
+    /// Gives the open transaction the present `lock_timeout`, for a fetch, which begins no statement there.
+    pub(in crate::session) fn follow_lock_timeout(&mut self) {
+        let limit = self.settings.derived().lock_timeout;
+        if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
+            txn.set_lock_timeout((limit > 0).then(|| Duration::from_millis(limit)));
+        }
+    }
+
     async fn pull_stream(&mut self, stream: &mut Stream) -> Result<Outcome, Error> {
+        if let Some(view) = self.block.as_ref().and_then(|block| block.view.as_ref()) {
+            stream.run.resume(&self.settings, view);
+        }
+        self.follow_lock_timeout();
         let (cancel, runtime) = (self.cancel.clone(), self.gateway.runtime.clone());
         let pulling = std::pin::pin!(self.pull(&mut stream.run));
         unless_stopped(&cancel, &runtime, &mut stream.left, pulling).await
@@ -140,7 +152,7 @@ impl Session {
         let Some(block) = &mut self.block else { return };
         let mut streams = std::mem::take(&mut block.streams);
         for stream in streams.values_mut().map(Mutex::get_mut) {
-            if !includes_lazy && self.locks_lazily(&stream.run) && !stream.run.program().calls_writer() {
+            if !includes_lazy && self.locks_lazily(&stream.run) {
                 continue;
             }
             while stream.end.is_none() {

@@ -170,7 +170,7 @@ async fn a_cursor_locks_ahead_only_the_rows_that_fit_in_memory() {
     let fill = "INSERT INTO t SELECT g, repeat('x', 1000) FROM generate_series(1, 6000) g";
     run_all(&mut holder, &["CREATE TABLE t (id int PRIMARY KEY, pad text)", fill]).await;
     let open = "BEGIN ISOLATION LEVEL READ COMMITTED; DECLARE c CURSOR FOR \
-        WITH one AS MATERIALIZED (SELECT 1) SELECT t.* FROM t, one FOR UPDATE OF t; MOVE 1 c";
+        SELECT t.* FROM t LEFT JOIN (VALUES ('')) v (pad) ON v.pad = t.pad FOR UPDATE OF t; MOVE 1 c";
     run_all(&mut holder, &[open]).await;
     let free = answer(&mut other, "SELECT id FROM t WHERE id IN (2, 6000) FOR UPDATE SKIP LOCKED").await;
     assert_eq!(free, "id\n6000\nSELECT 1\n");

@@ -16,6 +16,8 @@ pub(in crate::session) struct Savepoint {
     deferred: quorate_exec::DeferredMark,
     /// The position among the LISTENs and UNLISTENs of the transaction.
     listens: usize,
+    /// The position among the cursors of routines.
+    cursors: u64,
     /// The position among the table and advisory locks of the transaction.
     pub(super) claims: u64,
     first: bool,
@@ -53,6 +55,7 @@ impl Session {
                 mark: txn.mark(),
                 deferred: self.deferred.mark(),
                 listens: self.state.channels.mark(),
+                cursors: self.state.cursor_mark(),
                 claims: self.state.keeper.mark(),
                 first: block.statements == 0,
                 changed: block.view.clone().filter(|_| block.overlay),
@@ -96,6 +99,7 @@ impl Session {
         block.read_only = savepoint.read_only;
         self.deferred.rollback_to(savepoint.deferred);
         self.state.channels.rollback_to(savepoint.listens);
+        self.state.close_cursors_since(savepoint.cursors);
         // Streams opened since the savepoint may have read writes that are now undone.
         let begun = savepoint.streams;
         block.streams.retain(|number, _| *number <= begun);
