@@ -380,6 +380,19 @@ fn queries_are_linear() {
 }
 
 #[test]
+fn the_record_of_operations_is_linear() {
+    const PUBLISHED: &[&str] = &["
+        CREATE TABLE a (id int PRIMARY KEY, stay int4range, EXCLUDE USING gist (stay WITH &&));
+        INSERT INTO a SELECT n, int4range(n, n + 1) FROM generate_series(1, {n}) n;
+        DROP PUBLICATION IF EXISTS p; CREATE PUBLICATION p FOR TABLE a"];
+    assert_linear(&[
+        workload("chain", 100, PUBLISHED, &["UPDATE a SET id = id + 1, stay = int4range(id + 1, id + 2)"]),
+        workload("converted chain", 100, PUBLISHED, &["ALTER TABLE a ALTER id TYPE bigint USING id + 1"]),
+        workload("one row", 50, PUBLISHED, &["BEGIN", "UPDATE a SET id = 1 WHERE id = 1 AND {i} >= 0", "COMMIT"]),
+    ]);
+}
+
+#[test]
 fn definitions_are_linear() {
     assert_linear(DEFINITIONS);
 }

@@ -150,7 +150,7 @@ fn chains_of_keys_are_ordered_and_only_cycles_are_split() {
         ("UPDATE a SET id = 7 - id WHERE id > 2", "-3 4>3,C +4,A"),
         ("ALTER TABLE a ALTER id TYPE bigint USING id + 1", "4>5,A 3>4,C 2>3,B"),
         ("ALTER PUBLICATION p SET (publish = 'insert, update'); UPDATE a SET id = id - 2", "3>1,B 4>2,C 5>3,A"),
-        (swap, "=3,B =1,A"),
+        (swap, "=2,C =3,B =1,A"),
         ("INSERT INTO stay VALUES (1, '[1,3)'), (2, '[3,5)'), (3, '[8,9)')", "+1,[1,3) +2,[3,5) +3,[8,9)"),
         ("UPDATE stay SET nights = int4range(lower(nights) + 1, upper(nights) + 1)", "=2,[4,6) =1,[2,4) =3,[9,10)"),
     ];
@@ -172,6 +172,8 @@ fn operations_have_the_columns_of_their_moment() {
             "+2,20 =2,15 =1,11 -2",
         ),
         ("ALTER TABLE bill ALTER id TYPE text USING id * 10", "1>10,11"),
+        ("DROP TABLE bill", ""),
+        ("UNDROP TABLE bill; ALTER TABLE bill ALTER total TYPE int USING total + 1", "=10,12"),
         ("ALTER TABLE note ADD id int NOT NULL DEFAULT nextval('numbers'), ADD PRIMARY KEY (id)", "1>1,1 1,B>1,B,2"),
         ("ALTER TABLE note DROP CONSTRAINT note_pkey; DELETE FROM note WHERE id = 1", "-1,1"),
         ("INSERT INTO bill VALUES ('x'); TRUNCATE bill; INSERT INTO bill VALUES ('y')", "+x T1 +y"),
@@ -268,6 +270,16 @@ fn a_large_record_is_cut_back_and_outlasts_a_split() {
 }
 
 #[test]
+fn the_record_outlasts_merges_of_sorted_writes() {
+    let rows = |round| (0..300).rev().map(move |n| format!("+{}", 20 * n + round));
+    let text =
+        "DO $$ BEGIN FOR round IN 0..19 LOOP INSERT INTO a SELECT 20 * n + round FROM generate_series(299, 0, -1) n;
+        END LOOP; END $$";
+    let changes = Vec::from_iter((0..20).flat_map(rows)).join(" ");
+    expect("CREATE TABLE a (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE a", &[(text, &changes)]);
+}
+
+#[test]
 fn the_record_shows_nowhere_else_and_goes_with_the_history() {
     scene("", async |world, mut reader, mut writer| {
         writer.run("CREATE TABLE other (n int); CREATE PUBLICATION p FOR TABLE t").await;
@@ -283,7 +295,10 @@ fn the_record_shows_nowhere_else_and_goes_with_the_history() {
         assert_eq!(reader.code("INSERT INTO other VALUES (3); COMMIT").await, "");
         assert_eq!(pieces(world).await, of_catalog + 2);
         assert_eq!(reader.number("SELECT count(*) FROM t").await, 1);
-        assert_eq!(reader.number("SELECT count(*) FROM quorate.changes(relation => 't')").await, 4);
+        assert_eq!(
+            reader.number("SELECT count(*) FROM quorate.changes(relation => 't') WHERE op <> 'create'").await,
+            4
+        );
         assert!(!format!("{:?}", reader.0.query("CHECK TABLE t").await.unwrap()).contains("failed"));
 
         writer.run("SELECT quorate.set_cluster_setting('retention', '20s')").await;

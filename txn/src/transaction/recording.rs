@@ -21,6 +21,11 @@ const ENTRIES: [u8; 2] = [END_PREFIX, 0];
 /// Maximum bytes of a piece, unless it has a single entry.
 pub(super) const PIECE_BYTES: usize = 128 << 10;
 
+/// All keys that a transaction buffers, including those of entries.
+pub(super) fn buffered_keys() -> Span {
+    Span { end: Span::prefix(&ENTRIES).end, ..Span::all() }
+}
+
 /// A part of a transaction's record.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordEntry<'a> {

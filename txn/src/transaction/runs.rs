@@ -5,6 +5,7 @@
 
 use super::batch::common_prefix;
 use super::overlay::NEWEST;
+use super::recording::buffered_keys;
 use bytes::Bytes;
 use quorate_storage::scratch::{KeyHash, Segment, SegmentFile};
 use quorate_storage::sorted::{Block, BlockBuilder, Blocks, Cursor, Disjoint, KeyBounds, directed};
@@ -127,7 +128,7 @@ impl Runs {
         let oldest = runs.iter().flat_map(|run| run.pieces.iter()).map(|piece| piece.oldest).min().unwrap_or(0);
         let (block_bytes, piece_bytes) =
             if target.file.is_some() { (BLOCK_BYTES / 2, SEGMENT_BYTES) } else { (BLOCK_BYTES, BLOCK_BYTES) };
-        let mut pairs = cursor(runs.iter(), &Span::all(), false, NEWEST);
+        let mut pairs = cursor(runs.iter(), &buffered_keys(), false, NEWEST);
         let (mut builder, mut blocks) = (BlockBuilder::default(), Vec::new());
         let (mut first, mut last, mut values) = (Vec::new(), Vec::new(), Vec::new());
         let (mut keys, mut bytes, mut gaps) = (0, 0, 0);

@@ -15,6 +15,7 @@
 
 use super::batch::WriteBatch;
 use super::overlay::{NEWEST, WriteRef};
+use super::recording::buffered_keys;
 use super::runs::{self, BLOCK_BYTES, MergeTarget, Run, Runs, ends_before};
 use crate::api::Base;
 use bytes::Bytes;
@@ -146,7 +147,7 @@ impl Spilled {
 
     /// The span from after `key` to the next block; it is empty if a block covers its start.
     fn vacancy_after(&self, key: &[u8]) -> Span {
-        let rest = Span { start: Span::point(key).end, ..Span::all() };
+        let rest = Span { start: Span::point(key).end, ..buffered_keys() };
         let next = self.all_runs().filter_map(|run| Some(run.pieces.overlapping(&rest).first()?.first_key())).min();
         Span { end: next.map_or(rest.end, <[u8]>::to_vec), start: rest.start }
     }
