@@ -13,7 +13,7 @@ use super::query::select::extended;
 use super::{Binder, Bound};
 use crate::catalog::Table;
 use crate::plan::Expr;
-use crate::plan::logical::{Col, ColId, Query, Rel, renumber};
+use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, renumber, subqueries_of};
 use crate::plan::rules::ViewCondition;
 use crate::plan::walk::{queries_mut, rels_mut};
 use quorate_types::error::Result;
@@ -94,6 +94,11 @@ impl Binder<'_> {
 
     /// The first `width` columns of the query are the old row of a change, which must stay as it is stored.
     fn expand_in(&mut self, query: &mut Query, width: usize) -> Result<()> {
+        let mut has_any = false;
+        query.rel.walk(&mut |rel| has_any |= matches!(rel, Rel::Table { table, .. } if table.has_virtual_columns()));
+        if !has_any {
+            return Ok(());
+        }
         // The computed columns of each table, by its first column, and the stored column behind each.
         let (mut computed, mut stored) = (BTreeMap::new(), BTreeMap::<ColId, Col>::new());
         rels_mut(&mut query.rel, &mut |rel| {
@@ -110,8 +115,7 @@ impl Binder<'_> {
         for col in query.columns.iter_mut().take(width) {
             *col = stored.get(&col.id).unwrap_or(col).clone();
         }
-        // No relation makes the former ids now, so those that are read are free.
-        let read: BTreeSet<ColId> = query.free();
+        let read = read_by(query);
         rels_mut(&mut query.rel, &mut |rel| {
             if let Rel::Table { columns, .. } = rel
                 && let Some(own) = columns.first().and_then(|first| computed.get(&first.id))
@@ -122,4 +126,19 @@ impl Binder<'_> {
             Ok(())
         })
     }
+}
+
+/// The columns that a query returns, or reads at any level.
+fn read_by(query: &Query) -> BTreeSet<ColId> {
+    let mut read: BTreeSet<ColId> = query.columns.iter().map(|col| col.id).collect();
+    query.rel.walk(&mut |rel| {
+        rel.own_exprs(&mut |expr| {
+            collect_columns(expr, &mut read);
+            subqueries_of(expr, &mut |subquery| read.extend(subquery.query.columns.iter().map(|col| col.id)));
+        });
+        if let Rel::SetOp { left, right, .. } | Rel::Recursive { start: left, step: right, .. } = rel {
+            read.extend(left.columns.iter().chain(&right.columns).map(|col| col.id));
+        }
+    });
+    read
 }

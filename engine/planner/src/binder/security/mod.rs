@@ -40,8 +40,6 @@ pub(super) struct Security {
     open: Vec<(TableId, Option<TableId>)>,
     /// The materialized view that the statement refreshes. Its owner stands for the current role.
     refreshed: Option<TableId>,
-    /// Whether one of the tables that were visited has virtual columns.
-    has_virtual_columns: bool,
     /// How the catalog expressions that are being bound check EXECUTE.
     pub(super) execute: super::access::Execute,
     /// The functions called by the catalog expression being bound, if it checks EXECUTE itself.
@@ -78,9 +76,7 @@ impl Binder<'_> {
         if !guarded.is_empty() {
             barrier::lower(&mut bound, &mut self.cte_queries, &guarded)?;
         }
-        if self.security.has_virtual_columns {
-            self.expand_virtual(&mut bound)?;
-        }
+        self.expand_virtual(&mut bound)?;
         self.end_needs(&bound);
         Ok(Guarded(bound))
     }
@@ -132,7 +128,6 @@ impl Binder<'_> {
     /// Puts a table behind a filter of its policies and a fence.
     fn guard_table(&mut self, rel: &mut Rel) -> Result<()> {
         let Rel::Table { table, columns, lock, .. } = &*rel else { return Ok(()) };
-        self.security.has_virtual_columns |= table.has_virtual_columns();
         let Some(first) = columns.first().map(|col| col.id).filter(|_| table.security.enabled) else { return Ok(()) };
 
         let reader = self.reader_of(first);
