@@ -32,10 +32,10 @@ SELECT 'a b'::ltree
 ERROR 42601: ltree syntax error at character 2
 POSITION: 8
 
-SELECT nlevel(repeat('x', 256)::ltree)
+SELECT nlevel(repeat('x', 1001)::ltree)
 ----
 ERROR 42622: label string is too long
-DETAIL: A label has at most 255 characters.
+DETAIL: A label has at most 1000 characters.
 
 SELECT nlevel((repeat('x.', 65534) || 'x')::ltree)
 ----
