@@ -7,7 +7,7 @@
 //! ```
 //! A stream has its own snapshot of the transaction's writes. Before DDL, and before the transaction catches up with other
 //! commits, its remaining rows are read into memory; a stream that is too large for that ends with an error. One that locks its
-//! rows as they are fetched is read ahead only before a change of definitions, since it would take them all from other workers.
+//! rows as they are fetched is not read ahead, since it would take them all from other workers.
 //!
 //! Invariant: a stream reads nothing that a later statement has written.
 
@@ -133,26 +133,19 @@ impl Session {
         unless_stopped(&cancel, &runtime, &mut stream.left, pulling).await
     }
 
-    /// Reads all streams to their ends: definitions are about to change. A stream's error is returned by its next fetch.
+    /// Reads the streams to their ends: what they read is about to change. A stream's error is returned by its next fetch.
     pub(in crate::session) async fn read_ahead(&mut self) {
         if self.block.as_ref().is_some_and(|block| !block.streams.is_empty()) {
-            self.read_streams(true).await;
-        }
-    }
-
-    /// Like [`Session::read_ahead`], when only S is about to move.
-    pub(in crate::session) async fn read_ahead_of_others(&mut self) {
-        if self.block.as_ref().is_some_and(|block| !block.streams.is_empty()) {
-            self.read_streams(false).await;
+            self.read_streams().await;
         }
     }
 
     #[crate::boxed]
-    async fn read_streams(&mut self, includes_lazy: bool) {
+    async fn read_streams(&mut self) {
         let Some(block) = &mut self.block else { return };
         let mut streams = std::mem::take(&mut block.streams);
         for stream in streams.values_mut().map(Mutex::get_mut) {
-            if !includes_lazy && self.locks_lazily(&stream.run) {
+            if self.locks_lazily(&stream.run) {
                 continue;
             }
             while stream.end.is_none() {

@@ -64,7 +64,7 @@ impl Session {
             self.open_block(false, TransactionModes::default());
         }
         if self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted || block.is_behind) {
-            self.read_ahead_of_others().await;
+            self.read_ahead().await;
         }
         let lock_timeout = self.settings.derived().lock_timeout;
         let Some(block) = &mut self.block else { return Ok(()) };
