@@ -6,9 +6,24 @@ CREATE TABLE s_z PARTITION OF person FOR VALUES FROM ('S') TO (MAXVALUE);
 INSERT INTO person VALUES ('Zoe'), ('ann'), ('Émile'), ('Mia'), ('s'), ('tom');
 SELECT tableoid::regclass, name FROM person ORDER BY name COLLATE "C"
 ----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+INSERT 0 6
+tableoid | name
+m_r | Mia
+s_z | Zoe
+a_l | ann
+m_r | s
+s_z | tom
+a_l | Émile
+SELECT 6
 
 INSERT INTO a_l VALUES ('Zack')
 ----
+ERROR 23514: new row for relation "a_l" violates partition constraint
+DETAIL: Failing row contains (Zack).
 
 -- No partition is left out that has a wanted row, in whichever order the condition compares.
 SELECT (SELECT count(*) FROM person WHERE name = 'Zoe') AS equal,
@@ -19,10 +34,26 @@ SELECT (SELECT count(*) FROM person WHERE name = 'Zoe') AS equal,
        (SELECT count(*) FROM person WHERE name LIKE 'Z%') AS prefix,
        (SELECT count(*) FROM (VALUES ('Zoe'), ('Mia')) v (n) JOIN person ON name = n) AS joined
 ----
+equal | listed | in_array | above | by_bytes | prefix | joined
+1 | 2 | 2 | 3 | 2 | 1 | 2
+SELECT 1
 
 -- Quorate only: PostgreSQL writes plans in another form.
 EXPLAIN (COSTS OFF) SELECT * FROM person WHERE name = 'Zoe' OR name < 'b'
 ----
+QUERY PLAN
+Append
+  ->  Seq Scan on a_l
+        Filter: ((name = 'Zoe'::text) OR (sort_key(name, '14623'::oid) < sort_key('b'::text, '14623'::oid)))
+  ->  Filter
+        Filter: ((('\x4301050105006d'::bytea <= sort_key('Zoe'::text, '14623'::oid)) AND ('\x4f010501dc0053'::bytea > sort_key('Zoe'::text, '14623'::oid))) OR ('\x4301050105006d'::bytea < sort_key('b'::text, '14623'::oid)))
+        ->  Seq Scan on m_r
+              Filter: ((name = 'Zoe'::text) OR (sort_key(name, '14623'::oid) < sort_key('b'::text, '14623'::oid)))
+  ->  Filter
+        Filter: (('\x4f010501dc0053'::bytea <= sort_key('Zoe'::text, '14623'::oid)) OR ('\x4f010501dc0053'::bytea < sort_key('b'::text, '14623'::oid)))
+        ->  Seq Scan on s_z
+              Filter: ((name = 'Zoe'::text) OR (sort_key(name, '14623'::oid) < sort_key('b'::text, '14623'::oid)))
+EXPLAIN
 
 -- A key may have another order than its column.
 CREATE TABLE code (name varchar COLLATE "en-x-icu") PARTITION BY RANGE (name COLLATE "C");
@@ -30,6 +61,12 @@ CREATE TABLE capitals PARTITION OF code FOR VALUES FROM ('A') TO ('a');
 INSERT INTO code VALUES ('Zoe');
 SELECT pg_get_partkeydef('code'::regclass), pg_get_partkeydef('person'::regclass), count(*) FROM code WHERE name > 'b'
 ----
+CREATE TABLE
+CREATE TABLE
+INSERT 0 1
+pg_get_partkeydef | pg_get_partkeydef | count
+RANGE (name COLLATE "C") | RANGE (name) | 1
+SELECT 1
 
 CREATE TABLE pair (n int, name text) PARTITION BY RANGE (n, name COLLATE "en-x-icu");
 CREATE TABLE low PARTITION OF pair FOR VALUES FROM (1, 'a') TO (1, 'm');
@@ -37,3 +74,11 @@ CREATE TABLE rest PARTITION OF pair DEFAULT;
 INSERT INTO pair VALUES (1, 'Bo'), (1, 'Zoe');
 SELECT tableoid::regclass, name FROM pair WHERE n = 1 ORDER BY name
 ----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+INSERT 0 2
+tableoid | name
+low | Bo
+rest | Zoe
+SELECT 2

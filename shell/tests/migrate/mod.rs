@@ -192,8 +192,7 @@ fn the_report_tries_rows_and_names_and_fits_a_screen() {
          CREATE TABLE shape (outline polygon);
          DO $$ BEGIN FOR i IN 1..40 LOOP EXECUTE format('CREATE VIEW v%s AS TABLE shape', i); END LOOP; END $$",
     );
-    let found =
-        ["stop the copy", "\n    public.doc: ", "root becomes root_moved", "with 40 that depend on it", "--all"];
+    let found = ["stop the copy", "\n    public.doc: ", "root becomes root_moved", "40 further statements", "--all"];
     it.migrate(&["--check", "--accept-losses"], 4, &found);
     let lines = |flags| Ran::from(it.command(flags).output().unwrap()).out.lines().count();
     assert!(lines(&["--check"]) < 35 && lines(&["--check", "--all"]) > 45);

@@ -37,7 +37,7 @@ killed_until_done() { # FLAG...
   echo "migrate: $database: quorate migrate $* is done after $kills kills"
 }
 
-move() { # DATABASE PORT PROGRAMS
+move() { # DATABASE PORT PROGRAMS FLAG...
   database=$1 old=postgres://root@127.0.0.1:$2/$1 new=postgres://root@127.0.0.1:$quorate_port/$1
   local PATH=$3:$PATH writer
   sql -p "$2" -U root -d postgres -c "ALTER SYSTEM SET wal_receiver_status_interval = 1" -c 'SELECT pg_reload_conf()' \
@@ -46,7 +46,7 @@ move() { # DATABASE PORT PROGRAMS
     -c 'CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM counted' -c "ALTER DATABASE $database SET DateStyle = 'SQL, DMY'"
   write &
   writer=$!
-  killed_until_done
+  killed_until_done "${@:4}"
   sql "$old" -v n=2 -f "$scripts/changes.sql"
   touch "$work/stop" && wait "$writer" && rm "$work/stop"
   killed_until_done --finish --way-back
@@ -68,7 +68,8 @@ move() { # DATABASE PORT PROGRAMS
 }
 
 move from15 "$postgres_port" "$pg"
-move from18 "$newer_port" "$newer"
+# PostgreSQL 18 has other English stems.
+move from18 "$newer_port" "$newer" --accept-losses
 
 # PostgreSQL reads a table by its newest name, partitions and file, also at an older snapshot, and no change in the stream says so.
 # A new slot waits for two generations of open transactions. So one of the third commits between a first copy's snapshot and its lock.

@@ -1,5 +1,6 @@
 //! The statements that Quorate refuses, grouped by cause: one that only lacks a refused object counts towards that object's.
 
+use super::super::units::counted;
 use super::dump::Statement;
 use super::report::{Level, Report};
 use crate::client::SqlError;
@@ -71,7 +72,7 @@ impl Refusals {
         for Cause { message, refused, dependents } in causes.into_values() {
             let text = match dependents.len() {
                 0 => format!("refused: {message}"),
-                count => format!("refused, with {count} that depend on it: {message}"),
+                count => format!("refused: {message}; {} cannot run", counted(count as u64, "further statement")),
             };
             report.add(Level::Loss, text, refused.into_iter().chain(dependents));
         }
