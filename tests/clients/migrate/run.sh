@@ -132,5 +132,18 @@ diff <(sql "$old" -c 'TABLE c.t') <(sql "$new" -c 'TABLE a.t')
 sql "$new" -c 'DROP SUBSCRIPTION t' 2>/dev/null
 echo 'migrate: a table whose schema is swapped during the first copy is the same'
 
+# PostgreSQL 15 leaves a generated column out of a key without saying so. The target has no key that would show it.
+old=postgres://root@127.0.0.1:$postgres_port/partial new=postgres://root@127.0.0.1:$quorate_port/partial
+for url in "$old" "$new"; do sql "${url%/*}/postgres" -c 'CREATE DATABASE partial'; done
+sql "$old" -c "CREATE TABLE t (shop int, mail text, login text GENERATED ALWAYS AS (lower(mail)) STORED, PRIMARY KEY (shop, login));
+  INSERT INTO t VALUES (1, 'Ann'), (1, 'Bo'); CREATE PUBLICATION t FOR TABLE t"
+sql "$new" -c 'CREATE TABLE t (shop int, mail text)' -c "CREATE SUBSCRIPTION t CONNECTION '$old' PUBLICATION t" 2>/dev/null
+await 'the first copy' holds "$new" 'SELECT count(*) = 2 FROM t'
+sql "$old" -c "DELETE FROM t WHERE mail = 'Bo'"
+await 'the stop' holds "$new" "SELECT error LIKE '%column \"login\"%' FROM quorate.subscriptions WHERE database_name = 'partial'"
+holds "$new" 'SELECT count(*) = 2 FROM t'
+sql "$new" -c 'DROP SUBSCRIPTION t' 2>/dev/null
+echo 'migrate: a subscription stops at a part of a key'
+
 # shellcheck source=tests/clients/migrate/reports.sh
 . "$here/reports.sh"

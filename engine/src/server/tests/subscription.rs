@@ -239,16 +239,6 @@ async fn no_owner_of_a_partitioned_table_gains_the_rights_of_another() {
 
 #[tokio::test]
 async fn a_key_that_does_not_name_one_row_stops_it() {
-    let rows = "INSERT INTO t (k, v) VALUES (1, 'a'), (1, 'b')";
-    let generated =
-        "CREATE TABLE t (k INT, v TEXT, login TEXT GENERATED ALWAYS AS (upper(v)) STORED, PRIMARY KEY (k, login))";
-    let pair = Pair::start(generated, rows, "TABLE t").await;
-    pair.target.batch_execute("ALTER TABLE t DROP COLUMN login CASCADE").await.unwrap();
-    pair.source.batch_execute("DELETE FROM t WHERE v = 'b'").await.unwrap();
-    assert!(pair.stops_with("55000").await.contains("does not send column \"login\""));
-    assert_eq!(value(&pair.target, "SELECT count(*) FROM t").await, "2");
-    pair.server.stop().await;
-
     let pair = Pair::start(TABLE, "INSERT INTO t VALUES (1, 'a')", "TABLE t").await;
     let merged = "ALTER TABLE t ADD region INT DEFAULT 2, DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (region, k); \
         INSERT INTO t VALUES (1, 'z', 1)";

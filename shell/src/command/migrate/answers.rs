@@ -11,6 +11,7 @@ use super::stop::Stop;
 use super::target::Target;
 use crate::client::SqlError;
 use crate::repl::literal;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The rows from which the order of a column, or the language of its vectors, is judged.
@@ -77,8 +78,8 @@ pub(super) async fn check(
     let (mut texts, mut collations) = (BTreeMap::<Name, Vec<(String, String)>>::new(), BTreeMap::new());
     for [schema, name, column, collation] in source.rows(&sql).await? {
         let Some(table) = Some(Name::new(schema, name)).filter(|table| tables.contains(table)) else { continue };
-        if !collations.contains_key(&collation) {
-            collations.insert(collation.clone(), compare_collation(source, sides, &collation).await?);
+        if let Entry::Vacant(entry) = collations.entry(collation.clone()) {
+            entry.insert(compare_collation(source, sides, &collation).await?);
         }
         texts.entry(table).or_default().push((column, collation));
     }
@@ -88,8 +89,11 @@ pub(super) async fn check(
         let mut searched = Vec::new();
         for (column, name) in columns {
             let (Collation { letters, has_language }, subject) = (&collations[name], table.column(column));
-            if !letters.is_empty() && !differences.is_agreed(Cause::Case, &subject) {
-                searched.push((column, format!("[{letters}]")));
+            // The next row would have such a letter.
+            if let Some(letter) = letters.chars().find(char::is_ascii) {
+                differences.add(Cause::Case, subject.clone(), &letter.to_string());
+            } else if !letters.is_empty() && !differences.is_agreed(Cause::Case, &subject) {
+                searched.push((column.as_str(), format!("[{letters}]")));
             }
             if *has_language
                 && !differences.is_agreed(Cause::Order, &subject)
@@ -132,11 +136,11 @@ async fn compare_collation(source: &mut Session, sides: &mut Sides<'_>, name: &s
 }
 
 /// For each column a match of its pattern, or an empty text. The table is read once.
-async fn find(source: &mut Session, table: &Name, columns: &[(&String, String)]) -> Result<Vec<[String; 1]>, Stop> {
+async fn find(source: &mut Session, table: &Name, columns: &[(&str, String)]) -> Result<Vec<[String; 1]>, Stop> {
     if columns.is_empty() {
         return Ok(Vec::new());
     }
-    let found = |(column, pattern): &(&String, String)| {
+    let found = |(column, pattern): &(&str, String)| {
         format!("max(substring({}::text COLLATE \"C\" FROM {}))", identifier(column), literal(pattern))
     };
     let list = Vec::from_iter(columns.iter().map(found)).join(", ");
@@ -235,7 +239,7 @@ async fn changed_stems(source: &mut Session, sides: &mut Sides<'_>) -> Result<Ch
 async fn languages_seen(
     source: &mut Session,
     table: &Name,
-    column: &String,
+    column: &str,
     changed: &Changed,
 ) -> Result<Vec<&'static str>, Stop> {
     let patterns = Vec::from_iter(changed.values().map(|stems| (column, stems.join("|"))));
