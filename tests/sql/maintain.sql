@@ -18,7 +18,7 @@ GRANT
 SELECT relacl FROM pg_class WHERE relname = 'stock'
 ----
 relacl
-{root=arwdDxt/root,keeper=m/root,clerk=arwdDxt/root}
+{postgres=arwdDxt/postgres,keeper=m/postgres,clerk=arwdDxt/postgres}
 SELECT 1
 
 SELECT name, has_table_privilege(name, 'stock', 'MAINTAIN'), has_table_privilege(name, 'stock', 'SELECT')
@@ -73,7 +73,7 @@ SET ROLE clerk; SELECT * FROM total
 ----
 SET
 sum | reader
-1 | root
+1 | postgres
 SELECT 1
 
 REINDEX TABLE stock
