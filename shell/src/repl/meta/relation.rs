@@ -95,7 +95,8 @@ fn kind(letter: &str) -> &'static str {
 fn show_columns(shell: &mut Shell, found: &Found) -> Result<(), SqlError> {
     let sql = format!(
         "SELECT a.attname, format_type(a.atttypid, a.atttypmod), a.attnotnull, \
-         pg_get_expr(d.adbin, d.adrelid) FROM pg_attribute a \
+         format(CASE a.attgenerated WHEN 's' THEN 'generated always as (%s) stored' \
+         WHEN 'v' THEN 'generated always as (%s)' ELSE '%s' END, pg_get_expr(d.adbin, d.adrelid)) FROM pg_attribute a \
          LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
          WHERE a.attrelid = {}::oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum",
         literal(&found.oid)
