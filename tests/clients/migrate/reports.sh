@@ -48,6 +48,17 @@ new=${new}_again
 says 4 'public.word.spelled: ' --check
 echo 'migrate: case mapping and generated columns are checked at both ends of a move'
 
+# The additions of PostgreSQL 16 to 18, with rows from the copy and from the stream.
+source_with additions '' "CREATE ROLE keeper; CREATE TABLE clip (id uuid PRIMARY KEY DEFAULT uuidv7(), minutes int, keep interval,
+    hours int GENERATED ALWAYS AS (minutes / 60), tags text COLLATE pg_c_utf8 CHECK (tags IS JSON ARRAY));
+  INSERT INTO clip (minutes, keep) VALUES (130, 'infinity'), (NULL, NULL); ALTER TABLE clip ADD NOT NULL minutes NOT VALID;
+  GRANT ALL ON clip TO keeper"
+says 0 '0 losses'
+sql "$old" -c "INSERT INTO clip (minutes, tags) VALUES (200, '[]')" -c 'UPDATE clip SET minutes = 250 WHERE minutes = 130'
+says 0 'all are equal' --finish
+agree "SELECT * FROM clip ORDER BY id; SELECT has_table_privilege('keeper', 'clip', 'MAINTAIN'); INSERT INTO clip DEFAULT VALUES"
+echo 'migrate: the additions of PostgreSQL 16 to 18 arrive'
+
 # The roles of a managed service.
 source_with managed '' "CREATE ROLE postgres CREATEROLE; CREATE ROLE finance; CREATE ROLE auditor; CREATE ROLE reader;
   GRANT finance TO auditor WITH INHERIT FALSE; GRANT finance TO reader WITH SET FALSE;

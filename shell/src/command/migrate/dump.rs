@@ -69,6 +69,20 @@ impl Statement {
         self.sql = renamed + &sql[done..];
     }
 
+    /// Names the privileges of a GRANT ALL on tables. From PostgreSQL 17 on they include MAINTAIN, which the target's ALL leaves out.
+    pub(super) fn spell_out_all(&mut self) {
+        const ALL: &str = "SELECT, INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES, TRIGGER, MAINTAIN";
+        let sql = &self.sql;
+        if !sql.starts_with("GRANT ") && !sql.starts_with("ALTER DEFAULT PRIVILEGES ") {
+            return;
+        }
+        let pieces = Vec::from_iter(outermost(sql));
+        let is_all = |words: [&str; 4]| matches!(words, ["GRANT", "ALL", "ON", "TABLE" | "TABLES"]);
+        if let Some(found) = pieces.windows(4).find(|words| is_all(std::array::from_fn(|at| words[at].text(sql)))) {
+            self.sql = [&sql[..found[1].start], ALL, &sql[found[1].end..]].concat();
+        }
+    }
+
     pub(super) fn sets_owner(&self) -> bool {
         self.sql.starts_with("ALTER ") && outermost(&self.sql).any(|piece| piece.text(&self.sql) == "OWNER")
     }

@@ -82,6 +82,9 @@ impl Plan {
             Ok(mut schema) => {
                 fingerprints = self::fingerprints(source, &schema).await?;
                 namesakes.apply(&mut schema, &mut report);
+                if source.version >= 17 && !is_older {
+                    schema.iter_mut().for_each(Statement::spell_out_all);
+                }
                 let statements = roles.statements.into_iter().chain(schema).collect();
                 let node = Arc::new(Alone::open(None).await.map_err(|error| SqlError::of_session(&error))?);
                 let tried = async {
