@@ -88,6 +88,13 @@ pub const EXPLAINED: &[Explanation] = &[
         },
     },
     Explanation {
+        name: "infinite intervals",
+        why: "PostgreSQL has had them since version 17, and before that refuses the arithmetic that gives one",
+        fits: |left, right, sql, _| {
+            left.state() == Some("22008") && right.state().is_none() && sql.to_lowercase().contains("infinity")
+        },
+    },
+    Explanation {
         name: "internal errors",
         why: "PostgreSQL fails with XX000 where it lacks a conversion, Quorate says which",
         fits: |left, right, _, _| left.state() == Some("XX000") && right.state() == Some("42846"),
