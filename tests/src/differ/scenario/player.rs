@@ -169,7 +169,9 @@ impl<'a> Player<'a> {
     /// Cancels a statement that still waits, and ends the transactions, whose locks would hold up the removal of the
     /// story.
     pub async fn close(self) -> Result<Record, String> {
-        drop(self.streams);
+        if let Some(streams) = self.streams {
+            streams.close().await;
+        }
         if let Some(Waiting { session, expected, actual, .. }) = self.waiting {
             let (observer, pair) = (&self.observer, &self.sessions[session]);
             for (observer, waiting) in [(&observer.postgres, &pair.postgres), (&observer.quorate, &pair.quorate)] {

@@ -58,11 +58,23 @@ const TABLES: &str = "SELECT oid::regclass, relkind, \
 pub(super) struct Streams {
     /// PostgreSQL's, then Quorate's.
     consumers: [Client; 2],
+    slot: String,
     command: String,
     /// For each mark, the statements since the one before.
     marks: Vec<String>,
     /// The number of the story's successful statements that have a mark.
     marked: usize,
+}
+
+impl Streams {
+    /// Drops the slots, which would keep the story's database from being dropped.
+    pub(super) async fn close(self) {
+        for mut consumer in self.consumers {
+            // The slot of a broken connection goes with its session.
+            consumer.query(&format!("DROP_REPLICATION_SLOT {}", self.slot)).await.ok();
+            consumer.close().await;
+        }
+    }
 }
 
 /// One change, or the end of a transaction.
@@ -107,16 +119,16 @@ impl Player<'_> {
             names.push_str(&format!(",stream_{number}"));
         }
         let (version, is_binary) = (rng.random_range(1..=3), rng.random_ratio(1, 4));
-        let slot = format!("{}{}", self.prefix, self.record.succeeded.len());
+        let slot = format!("{}{seed}", self.prefix);
         let command = format!(
-            "START_REPLICATION SLOT {slot}_{seed} LOGICAL 0/0 \
+            "START_REPLICATION SLOT {slot} LOGICAL 0/0 \
              (proto_version '{version}', publication_names '{names}', binary '{is_binary}')"
         );
         let node = &self.servers.quorate[rng.random_range(0..self.servers.quorate.len())];
-        let open = async |server| open_slot(server, self.prefix, &format!("{slot}_{seed}")).await;
+        let open = async |server| open_slot(server, self.prefix, &slot).await;
         let consumers = [open(&self.servers.postgres).await?, open(node).await?];
         let marks = vec![publications.join("; ")];
-        self.streams = Some(Streams { consumers, command, marks, marked: self.record.succeeded.len() });
+        self.streams = Some(Streams { consumers, slot, command, marks, marked: self.record.succeeded.len() });
         Ok(())
     }
 
@@ -163,10 +175,11 @@ impl Player<'_> {
         if actual.state().is_some() { self.same("answer of a publication", Answer::Done(0), actual) } else { Ok(()) }
     }
 
-    async fn compare_streams(&mut self, streams: Streams) -> Result<(), Stop> {
-        let Streams { consumers: [postgres, quorate], command, marks, .. } = streams;
-        let last = marks.len() - 1;
-        let (expected, actual) = futures::join!(read(postgres, &command, last), read(quorate, &command, last));
+    async fn compare_streams(&mut self, mut streams: Streams) -> Result<(), Stop> {
+        let (marks, [postgres, quorate]) = (std::mem::take(&mut streams.marks), &mut streams.consumers);
+        let (command, last) = (&streams.command, marks.len() - 1);
+        let (expected, actual) = futures::join!(read(postgres, command, last), read(quorate, command, last));
+        streams.close().await;
         let (expected, actual) = match (expected?, actual) {
             (expected, Ok(actual)) => (expected, actual),
             (_, Err(message)) => {
@@ -236,7 +249,7 @@ async fn open_slot(server: &tokio_postgres::Config, prefix: &str, slot: &str) ->
 }
 
 /// The messages up to the mark `last`.
-async fn read(mut client: Client, command: &str, last: usize) -> Result<Vec<Group>, String> {
+async fn read(client: &mut Client, command: &str, last: usize) -> Result<Vec<Group>, String> {
     client.copy_both(command).await.map_err(|error| error.to_string())?;
     let mut reader = Reader::default();
     let reading = async {
@@ -246,11 +259,9 @@ async fn read(mut client: Client, command: &str, last: usize) -> Result<Vec<Grou
                 reader.add(Message::decode(body).map_err(|error| error.to_string())?)?;
             }
         }
-        // A slot that is in use keeps its database from being dropped.
         client.end_copy().await.map_err(|error| error.to_string())
     };
     tokio::time::timeout(TIMEOUT, reading).await.map_err(|_| "the last mark does not come")??;
-    client.close().await;
     Ok(reader.groups)
 }
 
@@ -266,7 +277,7 @@ struct Reader {
 impl Reader {
     fn add(&mut self, message: Message) -> Result<(), String> {
         match message {
-            Message::Relation(relation) => drop(self.relations.insert(relation.id, relation)),
+            Message::Relation(relation) => drop(self.relations.insert(relation.id, with_identity(relation))),
             Message::Begin { .. } => self.has_changes = false,
             Message::Commit { .. } => {
                 if self.has_changes {
@@ -289,6 +300,15 @@ impl Reader {
         }
         Ok(())
     }
+}
+
+/// Quorate gives a table without an identity the identity FULL, where PostgreSQL sends only its inserts.
+fn with_identity(mut relation: Relation) -> Relation {
+    if !relation.columns.iter().any(|column| column.is_key) {
+        relation.identity = Identity::Full;
+        relation.columns.iter_mut().for_each(|column| column.is_key = true);
+    }
+    relation
 }
 
 fn number(mark: &Tuple) -> Option<usize> {
