@@ -164,6 +164,16 @@ fn the_filter_of_a_deletion_knows_keys_of_every_type() {
 }
 
 #[test]
+fn an_upsert_that_writes_nothing_leaves_its_row_free_at_once() {
+    scene("", async |world, mut upserter, _| {
+        let mut worker = Session::on(world, 0).await;
+        upserter.run(BY_DEFAULT).await;
+        upserter.run("INSERT INTO t VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET n = 1 WHERE t.n > 0").await;
+        assert_eq!(worker.code("SELECT FROM t FOR UPDATE NOWAIT").await, "");
+    });
+}
+
+#[test]
 fn an_insert_does_not_wait_for_a_row_that_is_only_locked() {
     scene("", async |world, mut inserter, _| {
         let mut worker = Session::on(world, 0).await;

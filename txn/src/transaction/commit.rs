@@ -91,6 +91,8 @@ impl Transaction {
                 Err(_) => End::Aborted,
             });
         }
+        // As after a rollback, no write tells the ranges of the end, and the client may try the rows through another node at once.
+        self.keeps_out |= recorder.is_none() && self.locker.is_some() && self.has_firm_locks();
         self.release().await;
         if let Ok((_, path)) = &result {
             self.client.committed(*path);
