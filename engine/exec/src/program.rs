@@ -247,8 +247,13 @@ impl Program {
 
     /// Whether it locks rows only when they are asked for, and goes on past those that others have changed by then.
     pub fn locks_lazily(&self) -> bool {
+        self.locks_only_by(LockRows::never_restarts)
+    }
+
+    /// Whether it locks rows, and does so only in operators that pass a test.
+    pub(crate) fn locks_only_by(&self, test: fn(&LockRows) -> bool) -> bool {
         let init = self.init.iter().map(|(_, tree)| tree);
-        self.lock().is_some() && self.source.iter().chain(&self.ctes).chain(init).all(|tree| tree.rechecks())
+        self.lock().is_some() && self.source.iter().chain(&self.ctes).chain(init).all(|tree| tree.locks_only_by(test))
     }
 }
 
@@ -300,14 +305,13 @@ impl Tree {
         });
     }
 
-    /// Whether all its locks recheck the rows that have changed.
-    fn rechecks(&self) -> bool {
+    fn locks_only_by(&self, test: fn(&LockRows) -> bool) -> bool {
         let own = match &self.step {
             Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.is_none(),
-            Step::LockRows(locking, _) => locking.recheck.is_some(),
+            Step::LockRows(locking, _) => test(locking),
             _ => true,
         };
-        own && self.inputs.iter().all(|input| stack::deeper(|| input.rechecks()))
+        own && self.inputs.iter().all(|input| stack::deeper(|| input.locks_only_by(test)))
     }
 
     fn lock(&self) -> Option<LockMode> {

@@ -129,6 +129,19 @@ fn a_cursor_with_a_volatile_routine_rechecks_its_rows() {
 }
 
 #[test]
+fn a_loop_that_cannot_recheck_a_row_starts_its_statement_again() {
+    scene("", async |_, mut one, mut other| {
+        one.run(&format!("{SETUP}; CREATE TABLE seen (id int); CREATE TABLE kind AS SELECT 0 AS n")).await;
+        let rows = "SELECT id FROM t WHERE id < 4 AND n IN (TABLE kind) ORDER BY id FOR UPDATE";
+        let body = format!("DECLARE c CURSOR FOR {rows}; BEGIN FOR r IN c LOOP INSERT INTO seen VALUES (r.id)");
+        one.run(READ_COMMITTED).await;
+        let held = ["UPDATE t SET n = 1 WHERE id = 2", "SELECT 1"];
+        assert_eq!(beside(&mut one, &format!("DO $$ {body}; END LOOP; END $$"), &mut other, held).await, ["", ""]);
+        assert_eq!(one.number("SELECT string_agg(id::text, '' ORDER BY id) FROM seen").await, 13);
+    });
+}
+
+#[test]
 fn a_fetch_waits_only_for_its_own_row() {
     for open in openings("SELECT id FROM t ORDER BY id FOR UPDATE") {
         scene("", async |_, mut one, mut other| {

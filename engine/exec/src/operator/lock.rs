@@ -163,8 +163,8 @@ impl LockOperator {
                 return Ok(None);
             }
             for (at, changed) in std::mem::take(&mut self.changed) {
-                if let (Some(steps), Some(row)) = (&locking.recheck, rows[at].take()) {
-                    rows[at] = boxed(|| recheck(steps, row, changed, context)).await?;
+                if let Some(row) = rows[at].take() {
+                    rows[at] = boxed(|| recheck(locking, row, changed, context)).await?;
                 }
             }
             let rows: Vec<Row> = rows.into_iter().flatten().collect();

@@ -4,7 +4,7 @@ use crate::Row;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
 use bytes::Bytes;
-use quorate_planner::plan::{MarkedLeaf, RecheckAction, RecheckStep, is_identical};
+use quorate_planner::plan::{LockRows, MarkedLeaf, RecheckAction, is_identical};
 use quorate_txn::Error as TxnError;
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -25,12 +25,12 @@ pub(super) fn refresh(leaf: &MarkedLeaf, layout: &ScanLayout, stored: &Bytes, ro
 
 /// Brings a row up to date with its `changed` slots; `None` if the query no longer returns it.
 pub(super) async fn recheck(
-    steps: &[RecheckStep],
+    locking: &LockRows,
     mut row: Row,
     mut changed: BTreeSet<usize>,
     context: &mut Context<'_>,
 ) -> Result<Option<Row>> {
-    for step in steps {
+    for step in locking.recheck.iter().flatten() {
         if !step.reads.iter().any(|slot| changed.contains(slot)) {
             continue;
         }
@@ -44,8 +44,8 @@ pub(super) async fn recheck(
                 row[*slot] = context.value(expr, &row).await?;
                 changed.insert(*slot);
             }
-            RecheckAction::Skip if context.env.is_suspended() => return Ok(None),
-            RecheckAction::Skip => return Err(TxnError::RestartStatement.into()),
+            RecheckAction::Undecided if locking.only_skips() && context.env.is_suspended() => return Ok(None),
+            RecheckAction::Undecided => return Err(TxnError::RestartStatement.into()),
         }
     }
     Ok(Some(row))

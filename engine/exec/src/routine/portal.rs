@@ -1,6 +1,6 @@
 //! The rows of a cursor or FOR loop.
 //!
-//! A query that locks rows runs as they are fetched, as in PostgreSQL. Any other is read at once, and so is one that could not recheck a row;
+//! A query that locks rows runs as they are fetched, as in PostgreSQL. Any other is read at once, and so is one whose plan has no recheck;
 //! a row that such a query has locked is left out if the transaction changes it before it is fetched.
 
 use super::assign::fields_of;

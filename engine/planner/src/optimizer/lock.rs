@@ -75,13 +75,10 @@ impl Planner {
         let mut recheck = None;
         if is_lazy && condition.is_none() {
             let mut needed = want.columns.clone();
-            let only_skips = tables.iter().all(|marked| marked.lock.wait == LockWait::SkipLocked);
-            recheck = Some(Recheck::of(&input, &conjuncts, &mut needed)).filter(|it| only_skips || it.is_complete());
-            if recheck.is_some() {
-                let locked = tables.iter().flat_map(|marked| &marked.columns).map(|col| col.id);
-                carried.extend(locked.filter(|id| needed.contains(id)));
-                below.columns.extend(needed);
-            }
+            recheck = Some(Recheck::of(&input, &conjuncts, &mut needed));
+            let locked = tables.iter().flat_map(|marked| &marked.columns).map(|col| col.id);
+            carried.extend(locked.filter(|id| needed.contains(id)));
+            below.columns.extend(needed);
         }
         below.columns.extend(&carried);
         let is_ordered = matches!(input, Rel::Sort { .. });

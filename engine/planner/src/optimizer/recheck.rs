@@ -41,15 +41,10 @@ impl Recheck {
         recheck.steps.reverse();
         for (_, action) in &mut recheck.steps {
             if matches!(action, RecheckAction::Compute(_, expr) | RecheckAction::Test(expr) if has_subquery(expr)) {
-                *action = RecheckAction::Skip;
+                *action = RecheckAction::Undecided;
             }
         }
         recheck
-    }
-
-    /// Whether it can decide about every change of a row.
-    pub fn is_complete(&self) -> bool {
-        !self.steps.iter().any(|(_, action)| matches!(action, RecheckAction::Skip))
     }
 
     /// Adds the steps of a relation. Returns whether it has a table to lock.
@@ -73,7 +68,7 @@ impl Recheck {
 
     fn add_own(&mut self, rel: &Rel) {
         if let Rel::Join { right, .. } = rel {
-            self.add(&right.free(), || RecheckAction::Skip);
+            self.add(&right.free(), || RecheckAction::Undecided);
         }
         match rel {
             Rel::Filter { predicate, .. } | Rel::Join { kind: JoinKind::Inner, on: predicate, .. } => {
@@ -89,7 +84,7 @@ impl Recheck {
             // A row keeps its place, as in PostgreSQL.
             Rel::Sort { .. } | Rel::Limit { .. } => {}
             _ => rel.own_exprs(&mut |expr| {
-                self.add(&columns_of(expr), || RecheckAction::Skip);
+                self.add(&columns_of(expr), || RecheckAction::Undecided);
             }),
         }
     }
@@ -120,7 +115,7 @@ impl Planner {
             let action = match action {
                 RecheckAction::Test(expr) => RecheckAction::Test(self.slots(expr, layout)?),
                 RecheckAction::Compute(id, expr) => RecheckAction::Compute(slot_of(id)?, self.slots(expr, layout)?),
-                RecheckAction::Skip => RecheckAction::Skip,
+                RecheckAction::Undecided => RecheckAction::Undecided,
             };
             Ok(RecheckStep { reads: reads.into_iter().map(slot_of).collect::<Result<_>>()?, action })
         };

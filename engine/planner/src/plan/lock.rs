@@ -47,6 +47,19 @@ pub struct LockRows {
     pub recheck: Option<Vec<RecheckStep>>,
 }
 
+impl LockRows {
+    /// Whether it may pass over any row that it cannot have.
+    pub fn only_skips(&self) -> bool {
+        self.marks.iter().all(|mark| mark.lock.wait == LockWait::SkipLocked)
+    }
+
+    /// Whether no change of a row makes its statement start again.
+    pub fn never_restarts(&self) -> bool {
+        let is_decided = |step: &RecheckStep| !matches!(step.action, RecheckAction::Undecided);
+        self.recheck.as_ref().is_some_and(|steps| self.only_skips() || steps.iter().all(is_decided))
+    }
+}
+
 /// A part of the query below `LockRows` that depends on the locked rows.
 #[derive(Debug)]
 pub struct RecheckStep {
@@ -62,8 +75,8 @@ pub enum RecheckAction {
     Test(Expr),
     /// This slot is computed again.
     Compute(usize, Expr),
-    /// The slots feed a subquery or an outer join, which cannot be run for one row. Only SKIP LOCKED has this step, and skips the row.
-    Skip,
+    /// The slots feed a subquery or an outer join, which cannot be run for one row.
+    Undecided,
 }
 
 /// A table of FROM whose rows are locked.
