@@ -193,7 +193,7 @@ async fn the_code_of_a_table_runs_as_its_owner() {
         "CREATE ROLE ann; CREATE TABLE seen (event TEXT); GRANT INSERT ON seen TO ann; ALTER TABLE u OWNER TO ann;
         CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
             INSERT INTO public.seen VALUES (concat_ws(' ', TG_OP, current_user, current_setting('search_path')));
-            SET search_path = public;
+            SET search_path = elsewhere;
             RETURN NULL;
         END $$;
         CREATE TRIGGER each AFTER INSERT OR UPDATE ON u FOR EACH ROW EXECUTE FUNCTION note();
@@ -206,7 +206,7 @@ async fn the_code_of_a_table_runs_as_its_owner() {
         pair.reaches("SELECT count(*) FROM seen", seen).await;
         pair.source.batch_execute(change).await.unwrap();
     }
-    let all = "INSERT ann pg_catalog, INSERT ann pg_catalog, TRUNCATE ann pg_catalog, UPDATE ann pg_catalog";
+    let all = "INSERT ann public, INSERT ann public, TRUNCATE ann public, UPDATE ann public";
     pair.reaches("SELECT string_agg(event, ', ' ORDER BY event) FROM seen", all).await;
     pair.server.stop().await;
 }
