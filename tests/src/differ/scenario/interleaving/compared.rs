@@ -17,6 +17,7 @@ const WAITS_FOR_LOCKER: &str =
     "a statement whose key is taken waits for one that has locked that row for a change which it did not make";
 const BEHIND_WAITER: &str =
     "after ROLLBACK TO of a stronger lock, PostgreSQL queues a shared lock behind a waiter instead of granting it";
+const ANY_CHILD: &str = "a parent has a locked child and a free one, and its check may meet either first";
 
 /// Further time for a wait that only Quorate has, since the release of the lock may be on its way to another node.
 const GRACE: Duration = Duration::from_millis(500);
@@ -125,6 +126,9 @@ impl Player<'_> {
 
     /// The reason why the progress of a session may differ.
     async fn explanation(&self, session: usize, expected: &[Progress], actual: &[Progress]) -> Option<&'static str> {
+        if self.may_meet_either_child(session, [&expected[session], &actual[session]]).await {
+            return Some(ANY_CHILD);
+        }
         let victims = |all: &[Progress]| Vec::from_iter((0..SESSIONS).filter(|at| all[*at].state() == Some("40P01")));
         let has_waited = match (&victims(expected)[..], &victims(actual)[..]) {
             ([one], [other]) if one != other => return Some(DEADLOCK),
@@ -137,6 +141,23 @@ impl Player<'_> {
         let rows = step.note("meets ").filter(|_| is_taken && has_locker)?;
         let probe = format!("SELECT FROM {rows} FOR UPDATE NOWAIT");
         (self.postgres.observer.ask(&probe).await.state() == Some("55P03")).then_some(WAITS_FOR_LOCKER)
+    }
+
+    /// Whether one side refuses the change of a parent for a free child, while the other waits for a locked child in the same table.
+    async fn may_meet_either_child(&self, session: usize, sides: [&Progress; 2]) -> bool {
+        let refusal = sides.iter().find(|side| side.state() == Some("23503")).map(ToString::to_string);
+        let children = refusal.as_deref().and_then(|text| text.split('"').nth(5));
+        let condition = self.outcome.last_step(session).and_then(|step| step.sql.split_once(" WHERE "));
+        let (Some(children), Some((_, condition)), true) = (children, condition, sides.iter().any(|side| side.waits()))
+        else {
+            return false;
+        };
+        let condition = condition.trim_end_matches(" RETURNING *");
+        let rows = format!("{children} WHERE parent IN (SELECT id FROM parent WHERE {condition})");
+        let probe = format!(
+            "SELECT count(*) BETWEEN 1 AND (SELECT count(*) - 1 FROM {rows}) FROM (SELECT FROM {rows} FOR KEY SHARE SKIP LOCKED) free"
+        );
+        self.postgres.observer.column(&probe).await.is_ok_and(|answer| answer == ["t"])
     }
 
     /// Whether a shared lock waits in PostgreSQL only for other waiters, right after a partial rollback.
