@@ -221,7 +221,7 @@ async fn changed_stems(source: &mut Session, sides: &mut Sides<'_>) -> Result<Ch
             "SELECT word, strip(to_tsvector('pg_catalog.{language}', word)) FROM unnest(string_to_array('{words}', ' ')) word"
         );
         let mut expected: Vec<[String; 2]> = match source.rows(&sql).await {
-            // Its encoding lacks the letters of the language.
+            // The source's encoding cannot hold the words of this language, so it has no stems to compare.
             Err(error) if error.sqlstate.starts_with("22") => continue,
             rows => rows?,
         };

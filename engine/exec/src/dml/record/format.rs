@@ -18,7 +18,7 @@ pub enum Entry {
     Edit {
         time: u64,
         id: u32,
-        /// Its stored form up to then.
+        /// The encoded descriptor before this edit, if it existed.
         before: Option<Vec<u8>>,
     },
     /// The end of a statement that has such edits.
@@ -63,7 +63,7 @@ pub struct Place {
     pub slot: u64,
     /// The length of the chain of operations that it waits for in that slot.
     pub depth: u64,
-    /// Its position among the rows of the batch.
+    /// The position of the operation among the rows of its batch.
     pub number: u64,
     /// The update is part of a cycle: its old row goes in slot 0, and its new row comes here.
     pub is_split: bool,
