@@ -15,7 +15,7 @@
 //!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
 //!                                   CheckedTopN
 //!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
-//!                                   OperationRecords, NewerSchemas
+//!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -120,6 +120,10 @@ pub enum Feature {
     OperationRecords,
     /// Descriptors and values that use what PostgreSQL 16 to 18 have added.
     NewerSchemas,
+    /// Probes with the health of nodes and links, messages relayed by a third node, and elections against a sick leader.
+    Health,
+    /// The entries and requests by which a transaction keeps its row locks when their leader is lost.
+    ReclaimedLocks,
 }
 
 impl Feature {
@@ -162,7 +166,9 @@ impl Feature {
             | Feature::BoundedGets
             | Feature::LargeValues
             | Feature::OperationRecords
-            | Feature::NewerSchemas => 6,
+            | Feature::NewerSchemas
+            | Feature::Health
+            | Feature::ReclaimedLocks => 6,
         }
     }
 }
