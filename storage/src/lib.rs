@@ -27,6 +27,7 @@ pub mod engine;
 mod error;
 mod histogram;
 mod ids;
+pub mod invariant;
 mod kept;
 pub mod keys;
 pub mod large_value;

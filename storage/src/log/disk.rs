@@ -24,7 +24,7 @@ use super::torn::Rewritten;
 use super::zeroed::Zeroed;
 use super::{GroupAppend, LogBatch, LogStore, Note, torn};
 use crate::directory::sync_dir;
-use crate::{Error, RangeId};
+use crate::{Error, RangeId, invariant};
 use parking_lot::Mutex;
 use raft::eraftpb::{Entry, HardState};
 use raft_engine::internals::LogQueue;
@@ -178,7 +178,15 @@ impl DiskLog {
         self.engine.write(&mut encoded, true).map_err(|error| map_error(error, &self.path))?;
         let mut recent = self.recent.lock();
         recent.hidden.clear();
-        batch.groups.into_iter().for_each(|group| recent.tail.append(group));
+        for group in batch.groups {
+            let range = group.range;
+            recent.tail.append(group);
+            let last = || recent.tail.entries(range)?.back();
+            invariant!(
+                last().is_none_or(|last| self.engine.last_index(range.0) == Some(last.index)),
+                "the cached entries of {range} end elsewhere than its log"
+            );
+        }
         Ok(())
     }
 

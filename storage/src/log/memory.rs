@@ -7,7 +7,7 @@
 
 use super::check::{check_append, entry_bytes, only_truncates, select};
 use super::{GroupAppend, LogBatch, LogStore, Note};
-use crate::{Error, RangeId};
+use crate::{Error, RangeId, invariant};
 use parking_lot::RwLock;
 use raft::eraftpb::{Entry, HardState};
 use std::collections::{BTreeMap, VecDeque};
@@ -51,10 +51,12 @@ impl Group {
 
     /// Writes the waiting truncation.
     fn truncate(&mut self) {
+        let seen = self.bounds();
         while self.entries.front().is_some_and(|first| first.index < self.hidden_below) {
             self.entries.pop_front();
         }
         self.hidden_below = 0;
+        invariant!(self.bounds() == seen, "writing a truncation has changed what readers see");
     }
 
     fn is_empty(&self) -> bool {

@@ -16,7 +16,7 @@ use super::local::{self, Position};
 use super::{MAX_COMMAND_BYTES, RangeDescriptor, ReplicaDescriptor};
 use crate::engine::EngineView;
 use crate::scratch::Spool;
-use crate::{Error, Keyspace, Op, RangeId, ReplicaId, Span, codec};
+use crate::{Error, Keyspace, Op, RangeId, ReplicaId, Span, codec, invariant};
 use bincode::{Decode, Encode};
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -197,6 +197,7 @@ impl ImageReader {
                 break;
             }
         }
+        invariant!(pairs.iter().all(|(key, _)| rest.contains(key)), "an image holds a key outside its range");
         self.next = match pairs.last() {
             Some((key, _)) => Span::point(key).end,
             None => rest.end,

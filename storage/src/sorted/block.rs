@@ -6,7 +6,7 @@
 //! Invariant: a block has at least one pair, and its keys ascend strictly. Decoding checks that, and every offset.
 
 use super::KeyBounds;
-use crate::{Error, Span};
+use crate::{Error, Span, invariant};
 use bincode::de::Decoder;
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
@@ -201,7 +201,9 @@ impl BlockBuilder {
         let bytes = [&self.fields, self.ends.as_flattened(), &(count as u32).to_le_bytes()].concat();
         self.fields.clear();
         self.ends.clear();
-        Some(Block { bytes: bytes.into(), count, offsets })
+        let block = Block { bytes: bytes.into(), count, offsets };
+        invariant!(block.keys().is_sorted_by(|key, next| key < next), "the keys of a block do not ascend");
+        Some(block)
     }
 }
 

@@ -22,7 +22,10 @@ use crate::mutation::planted;
 use crate::range::local::{self, Position};
 use crate::range::merge::{self, Sealed};
 use crate::range::{self, Admin, MemberChange, create_right, raft_change};
-use crate::{Command, Engine, Error, LogStore, NodeId, Op, Outcome, RangeDescriptor, RangeId, ReplicaId, codec};
+use crate::{
+    Command, Engine, Error, LogStore, NodeId, Op, Outcome, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId,
+    codec, invariant,
+};
 use raft::eraftpb::ConfChangeV2;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -303,7 +306,8 @@ impl Applier {
         let descriptor = Arc::new(descriptor);
         self.batch.extend(vec![local::put_descriptor(&descriptor)]);
         self.batch.descriptors.push(descriptor.clone());
-        self.state(descriptor.id)?.descriptor = descriptor.clone();
+        let before = std::mem::replace(&mut self.state(descriptor.id)?.descriptor, descriptor.clone());
+        invariant!(succeeds(&descriptor, &before), "{descriptor:?} cannot follow {before:?}");
         Ok(descriptor)
     }
 
@@ -365,6 +369,7 @@ impl Applier {
     /// Writes the batch, publishes what it changed, then answers the proposers.
     pub(super) fn flush(&mut self) -> Result<(), Error> {
         let mut batch = std::mem::take(&mut self.batch);
+        invariant!(batch.has_positions(), "an entry is written without its applied position");
         let applied: Vec<(RangeId, u64)> = batch.ranges.iter().map(|(range, at)| (*range, at.index)).collect();
         let positions: Vec<Op> = batch.ranges.iter().map(|(range, at)| local::put_applied(*range, *at)).collect();
         if planted("applied-apart") {
@@ -386,6 +391,15 @@ impl Applier {
         }
         batch.discards.into_iter().try_for_each(|(range, span)| self.background().discard(range, &span))
     }
+}
+
+/// Whether a descriptor is newer than the one `before`, and has given no replica id out again.
+fn succeeds(after: &RangeDescriptor, before: &RangeDescriptor) -> bool {
+    let is_known = |member: &ReplicaDescriptor| before.replica(member.replica).is_some_and(|it| it.node == member.node);
+    let fresh = before.next_replica..after.next_replica;
+    after.is_newer_than(before)
+        && fresh.start <= fresh.end
+        && after.replicas.iter().all(|member| is_known(member) || fresh.contains(&member.replica))
 }
 
 /// The command of an ordinary entry, and its proposer if that waits here.

@@ -12,7 +12,7 @@
 
 use super::event::{ApplyEntry, ApplyResult, ApplyTask, Waiting};
 use super::{Applier, Job};
-use crate::Error;
+use crate::{Error, invariant};
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
@@ -77,6 +77,7 @@ impl ApplySender {
 
     /// Applies `tasks` on this thread, after [`ApplySender::may_apply`].
     pub(super) fn apply(&self, tasks: Vec<ApplyTask>) -> Result<Vec<ApplyResult>, Error> {
+        invariant!(self.shared.queued.load(Ordering::Acquire) == 0, "entries overtake those in the queue");
         self.shared.with(|applier| applier.apply(tasks))
     }
 

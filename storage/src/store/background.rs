@@ -12,7 +12,7 @@ use super::event::{ApplyResult, idle_view};
 use super::{ReplicaView, Views};
 use crate::range::image::Image;
 use crate::range::{delete_data, local};
-use crate::{Engine, Error, RangeId, ReplicaId, Span};
+use crate::{Engine, Error, RangeId, ReplicaId, Span, invariant};
 use std::sync::Arc;
 
 /// An image below this size is written as ordinary batches, which needs no tables of its own.
@@ -49,7 +49,11 @@ impl Background {
         if !results.is_empty() {
             self.engine.persist()?;
         }
-        installed.into_iter().for_each(|view| self.views.insert(view));
+        for view in installed {
+            let range = view.descriptor.id;
+            self.views.insert(view);
+            invariant!(self.views.is_disjoint(range), "the image of {range} holds keys of another replica");
+        }
         Ok(results)
     }
 

@@ -54,6 +54,12 @@ impl ApplyBatch {
             && guards.iter().any(|guard| self.touched.contains(&self.hasher.hash_one((guard.keyspace, &*guard.key))))
     }
 
+    /// Whether the batch moves an applied position with its writes, and that of every range that it describes anew.
+    pub(super) fn has_positions(&self) -> bool {
+        (self.ops.is_empty() && self.blocks.is_empty() || !self.ranges.is_empty())
+            && self.descriptors.iter().all(|descriptor| self.ranges.contains_key(&descriptor.id))
+    }
+
     /// Adds the writes of one entry, or a part of them.
     pub(super) fn extend(&mut self, ops: Vec<Op>) {
         for op in &ops {

@@ -19,7 +19,7 @@ use super::event::ApplyTask;
 use super::peer::{Peer, raft_last};
 use crate::log::{GroupAppend, LogBatch};
 use crate::range::local::Position;
-use crate::{Error, RangeId};
+use crate::{Error, RangeId, invariant};
 
 /// A truncation that gains fewer entries is not worth its write, unless the range is idle or pins old files.
 const MIN_GAIN: u64 = 64;
@@ -95,6 +95,7 @@ impl Store {
             let Some(position) = truncate_at(peer, index, keep, budget) else {
                 continue;
             };
+            invariant!(position.index <= index, "the log of {range} is truncated beyond its durable state");
             batch.groups.push(GroupAppend { truncate_to: Some(position.index), ..GroupAppend::new(range) });
             peer.node.mut_store().truncated(position);
         }

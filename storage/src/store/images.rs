@@ -22,7 +22,7 @@ use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::range::image::{Image, ImageHeader, is_floor};
 use crate::range::local::Position;
-use crate::{Error, NodeId, RangeDescriptor, RangeId, ReplicaId};
+use crate::{Error, NodeId, RangeDescriptor, RangeId, ReplicaId, invariant};
 use raft::eraftpb::{Message, MessageType, Snapshot, SnapshotMetadata};
 use std::collections::BTreeSet;
 use tokio::sync::oneshot::Sender;
@@ -143,6 +143,12 @@ impl Store {
         let Some(Incoming::Installing(mut ready, descriptor, position)) = peer.incoming.take() else {
             return Ok(());
         };
+        invariant!(raft_last(&peer.node) == position.index, "{range} has taken entries while it installed an image");
+        // The view is published after the engine has persisted the image.
+        invariant!(
+            self.views.get(range).is_some_and(|view| view.applied == position.index),
+            "{range} drops its log before its image is durable"
+        );
         let hard_state = Some(peer.node.raft.hard_state());
         let group = GroupAppend { reset: true, hard_state, ..GroupAppend::new(range) };
         let mut batch = LogBatch { groups: vec![group], ..LogBatch::default() };

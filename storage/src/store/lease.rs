@@ -38,7 +38,7 @@ use super::peer::{Peer, raft_last};
 use super::sleep::Rest;
 use super::validate::MAX_NUMBER;
 use crate::mutation::planted;
-use crate::{DIRECTORY_RANGE, ORACLE_RANGE, RangeId, ReplicaId};
+use crate::{DIRECTORY_RANGE, ORACLE_RANGE, RangeId, ReplicaId, invariant};
 use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -303,6 +303,11 @@ impl Peer {
     /// Publishes the bound that a quorum has granted; `durable` is G.
     pub(super) fn count_grants(&mut self, durable: u64) {
         let ask = self.grants.ask;
+        invariant!(
+            ask == 0 && self.grants.lease.bound() == 0 || self.lead.is_some() && !self.is_changing(),
+            "{} has a bound while it changes, or without leading",
+            self.range
+        );
         if ask == 0 || self.grants.lease.bound.load(Ordering::Relaxed) >= ask {
             return;
         }

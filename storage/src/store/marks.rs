@@ -15,7 +15,7 @@ use super::lives::{Chain, Finding, Life, Mark, Remembered};
 use super::validate::Proof;
 use crate::log::{LogBatch, Note};
 use crate::range::local;
-use crate::{Engine, Error, Feature, LogStore, NodeId, RangeId, codec};
+use crate::{Engine, Error, Feature, LogStore, NodeId, RangeId, codec, invariant};
 use parking_lot::Mutex;
 
 /// Ticks after which new marks of peers join a batch, and after which they get their own.
@@ -94,6 +94,10 @@ impl Marks {
     pub(super) fn count(&self, batch: &mut LogBatch, votes: bool, ticks: u64) {
         let mut state = self.0.lock();
         state.chain.count(votes);
+        invariant!(
+            state.durable.is_none_or(|mark| state.chain.find(mark) == Finding::Found),
+            "a mark was sent that the log does not have"
+        );
         let is_new = std::mem::take(&mut state.is_new);
         let Some((present, earlier)) = state.chain.0.split_last() else { return };
         batch.notes.push((Note::Life, codec::encode(present)));
@@ -142,7 +146,9 @@ impl Store {
     /// Any error of the log.
     pub fn begin_life(&mut self, id: u64) -> Result<(), Error> {
         let (mut chain, peers) = (Chain::read(self.log.as_ref())?, Remembered::read(self.log.as_ref())?);
+        let last = chain.mark();
         chain.begin(id);
+        invariant!(last.is_none_or(|mark| chain.find(mark) == Finding::Found), "a new life has lost the one before");
         let saved = (peers.clone(), self.ticks);
         *self.views.marks.0.lock() = State { chain, is_new: true, peers, saved, ..State::default() };
         Ok(())

@@ -22,7 +22,7 @@ use super::sleep::Rest;
 use crate::range::image::Image;
 use crate::range::local::Position;
 use crate::range::{Admin, MAX_COMMAND_BYTES};
-use crate::{Command, Error, LogStore, NodeId, Outcome, RangeDescriptor, RangeId, ReplicaId, Span, codec};
+use crate::{Command, Error, LogStore, NodeId, Outcome, RangeDescriptor, RangeId, ReplicaId, Span, codec, invariant};
 use raft::eraftpb::{Entry, HardState};
 use raft::{RawNode, Ready, StateRole};
 use std::collections::{BTreeMap, VecDeque};
@@ -211,6 +211,7 @@ impl Peer {
     /// To be called after everything that may change raft-rs' state: tracks leadership, and replaces the election
     /// timeout that raft-rs has drawn from the process's generator.
     pub(super) fn observe(&mut self) {
+        invariant!(!self.is_installing(), "{} has got input while it installs an image", self.range);
         let raft = &self.node.raft;
         let leads = (raft.state == StateRole::Leader).then_some(raft.term);
         if self.lead.map(|lead| lead.term) != leads {
@@ -325,6 +326,15 @@ impl Peer {
     /// Remembers the proposer of the entry that was appended last.
     pub(super) fn wait(&mut self, waiting: Waiting) {
         let position = Position { index: raft_last(&self.node), term: self.term() };
+        invariant!(
+            self.lead.is_some_and(|lead| lead.term == position.term)
+                && self
+                    .waiting
+                    .back()
+                    .is_none_or(|(last, _)| last.term == position.term && last.index < position.index),
+            "a proposer of {} waits for {position:?}, out of order or without a leader",
+            self.range
+        );
         self.waiting.push_back((position, waiting));
     }
 
@@ -366,6 +376,7 @@ impl Peer {
     /// Raft-committed entries as work for the applier, each with its waiting proposer.
     pub(super) fn hand_over(&mut self, entries: Vec<Entry>) -> Option<ApplyTask> {
         let last = entries.last()?.index;
+        invariant!(!self.is_installing(), "{} applies entries while it installs an image", self.range);
         let entries = entries.into_iter().map(|entry| self.with_waiting(entry)).collect();
         self.node.mut_store().evict(last);
         let awaited = match self.lead {

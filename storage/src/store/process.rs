@@ -7,7 +7,7 @@ use super::outbox::Outbox;
 use super::peer::{Incoming, Peer};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
-use crate::{Error, Feature, RangeId, ReplicaId};
+use crate::{Error, Feature, RangeId, ReplicaId, invariant};
 use raft::Ready;
 use raft::eraftpb::{Entry, Message, MessageType};
 
@@ -154,6 +154,7 @@ impl Store {
             self.appended = true;
             self.appended_for(sink);
         }
+        invariant!(granted >= pass.granted.max(self.granted), "a bound is granted beyond what the log holds");
         self.granted = granted;
         self.tasks.extend(pass.tasks);
         for task in pass.patient {
@@ -235,7 +236,13 @@ impl Store {
         if peer.node.has_ready() {
             self.dirty.insert(range);
         }
-        self.settle(range)
+        let term = peer.descriptor.as_ref().map(|_| peer.node.raft.term);
+        self.settle(range)?;
+        invariant!(
+            term.is_none_or(|term| self.views.get(range).is_none_or(|view| view.term == term)),
+            "{range} speaks in a term that it has not published"
+        );
+        Ok(())
     }
 
     /// Runs after every step of a group: checks for read errors, requests images for its followers, publishes its role.

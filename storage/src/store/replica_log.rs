@@ -13,7 +13,7 @@
 
 use crate::mutation::planted;
 use crate::range::local::Position;
-use crate::{Error, LogStore, RangeId, ReplicaId};
+use crate::{Error, LogStore, RangeId, ReplicaId, invariant};
 use raft::eraftpb::{ConfState, Entry, EntryType, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 use std::cell::{Cell, RefCell};
@@ -132,6 +132,11 @@ impl ReplicaLog {
             self.cache_bytes += cost(&entry);
             self.cache.push_back(entry);
         }
+        invariant!(
+            self.cache.front().is_some_and(|first| first.index + self.cache.len() as u64 == self.last + 1),
+            "the cached entries of {} have a gap",
+            self.range
+        );
     }
 
     /// Drops cached entries up to `handed` (given to the applier) while the cache is over its budget.

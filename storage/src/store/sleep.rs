@@ -30,7 +30,7 @@ use super::message::{RaftBody, RaftMessage};
 use super::neighbours::Neighbours;
 use super::peer::{Peer, raft_last};
 use crate::mutation::planted;
-use crate::{FIRST_USER_RANGE, Feature, NodeId, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole};
+use crate::{FIRST_USER_RANGE, Feature, NodeId, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, invariant};
 use std::collections::BTreeSet;
 
 /// Maximum replicas that one tick wakes without a request: thousands of elections at once would delay those that
@@ -216,6 +216,7 @@ impl Store {
         }
         let members: Vec<_> = peer.members().map(|member| (member.replica, sleeps(member))).collect();
         members.into_iter().for_each(|(replica, sleeps)| peer.set_active(replica, sleeps));
+        invariant!(peer.has_active_majority(), "the leader of {range} falls asleep without a majority");
         self.fall_asleep(range, None);
         true
     }
@@ -342,6 +343,10 @@ impl Store {
     pub(super) fn ring_alarms(&mut self) {
         let (now, longest) = (self.ticks, self.settings.longest_sleep_ticks);
         if self.is_sweep_due() {
+            invariant!(
+                self.peers.values().all(|peer| peer.is_asleep() || self.views.awake.read().contains(&peer.range)),
+                "a replica is awake and gets no ticks"
+            );
             let due = self.peers.iter().filter(|(_, peer)| peer.has_overslept(now, longest));
             self.alarms.patient.extend(due.map(|(range, _)| (now, *range)));
         }

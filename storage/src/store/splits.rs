@@ -14,7 +14,7 @@ use super::Store;
 use super::peer::Peer;
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
-use crate::{Error, RangeDescriptor, RangeId};
+use crate::{Error, RangeDescriptor, RangeId, invariant};
 use std::sync::Arc;
 
 /// A chain of splits is replayed one by one, so this many of them bring a checkpoint forward.
@@ -40,6 +40,7 @@ impl Store {
 
     /// Gives a range its descriptor after a split or a step of a merge; returns whether this replica leads it.
     pub(super) fn on_reshaped(&mut self, range: RangeId, descriptor: Arc<RangeDescriptor>) -> bool {
+        invariant!(self.views.is_disjoint(range), "{range} holds keys of another replica");
         self.claims.remove(&range);
         let Some(peer) = self.touch(range) else { return false };
         peer.node.skip_bcast_commit(true);

@@ -9,7 +9,7 @@
 
 use super::Lease;
 use super::handle::{ReplicaView, Role};
-use crate::{Error, Histogram, NodeId, RangeDescriptor, RangeId};
+use crate::{Error, Histogram, NodeId, RangeDescriptor, RangeId, invariant};
 use parking_lot::{Mutex, RwLock};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -106,6 +106,16 @@ impl Views {
         self.revise();
     }
 
+    /// Whether no other replica holds a key of `range`.
+    pub(super) fn is_disjoint(&self, range: RangeId) -> bool {
+        let map = self.map.read();
+        let Some(span) = map.get(&range).map(|view| &view.descriptor.span) else { return true };
+        let starts = self.starts.read();
+        let earlier = starts.range::<[u8], _>((Bound::Unbounded, Bound::Excluded(span.end.as_slice()))).rev();
+        let nearest = earlier.filter(|(_, other)| **other != range).find_map(|(_, other)| map.get(other));
+        nearest.is_none_or(|other| !other.descriptor.span.overlaps(span))
+    }
+
     pub(super) fn remove(&self, range: RangeId) {
         if let Some(view) = self.map.write().remove(&range) {
             self.starts.write().remove(&view.descriptor.span.start);
@@ -144,6 +154,7 @@ impl Views {
         }
         for (range, index) in applied {
             if let Some(view) = map.get_mut(range) {
+                invariant!(view.applied <= *index, "the applied index of {range} falls to {index}");
                 view.applied = *index;
             }
         }

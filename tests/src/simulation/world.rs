@@ -27,7 +27,7 @@ use quorate_net::runtime::Runtime;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::store::{Event, StoreSettings};
 use quorate_storage::version::NEWEST;
-use quorate_storage::{Error, Span};
+use quorate_storage::{Error, Span, invariant};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -115,6 +115,7 @@ impl World {
     /// As [`World::form`].
     pub async fn form_of(plan: &Plan, release: u16) -> Result<Arc<World>, String> {
         let Plan { seed, nodes, tells, .. } = *plan;
+        invariant::watch();
         let storms = plan.faults.iter().any(|fault| fault.kind == Kind::SplitStorm);
         let trace = Trace::new(tells);
         let observer = Arc::new(ClusterObserver::new(trace.clone()));
@@ -442,12 +443,13 @@ impl World {
         }
     }
 
-    /// Describes each violation seen on the disks, in messages or in answers.
+    /// Describes each violation seen on the disks, in messages, in answers or by an assertion.
     #[must_use]
     pub fn observed(&self) -> Vec<String> {
         let mut findings = self.observer.take();
         findings.extend(self.message_observer.take());
         findings.append(&mut self.findings.lock());
+        findings.extend(invariant::take_breaches());
         findings
     }
 
@@ -463,7 +465,12 @@ impl World {
     }
 
     /// Shuts the whole world down.
+    ///
+    /// # Panics
+    /// An invariant was broken, and [`World::observed`] has not reported it.
     pub async fn end(&self) {
+        let breaches = invariant::take_breaches();
+        assert!(breaches.is_empty(), "{breaches:#?}");
         for at in 0..self.len() {
             let life = self.places.lock()[at].life.take();
             if let Some(life) = life {

@@ -11,7 +11,7 @@ use super::map::DeadSpan;
 use super::{DeadSpans, Entries, Host, deletion_id, is_successor};
 use crate::engine::Op;
 use crate::mutation::planted;
-use crate::{Error, Keyspace, Span};
+use crate::{Error, Keyspace, Span, invariant};
 use bytes::Bytes;
 use parking_lot::MutexGuard;
 use std::sync::atomic::Ordering;
@@ -114,6 +114,7 @@ impl<'a> Editor<'a> {
                 return;
             }
             self.before_load(&Span::point(key));
+            invariant!(self.spans.map.read().covering(key).is_none(), "a dead span hides a new value");
         }
         let is_deletion = deletion_id(value).is_some();
         if is_deletion && (self.upkeep.samples(self.spans.min_entries) || self.spans.map.read().borders(key)) {

@@ -15,7 +15,7 @@ use super::scan::Written;
 use super::table_cursor::TableCursor;
 use crate::engine::{Pair, PairCursor, SpanCursor};
 use crate::sorted::Block;
-use crate::{Error, Keyspace, Span};
+use crate::{Error, Keyspace, Span, invariant};
 use bytes::Bytes;
 use std::cmp::Ordering;
 use std::ops::Range;
@@ -227,6 +227,7 @@ impl<'a> MergeCursor<'a> {
                 }
             }
         }
+        invariant!(self.lanes.is_sorted_by(|lane, next| lane.entry.key < next.entry.key), "lanes are out of order");
         Ok(())
     }
 }

@@ -1,0 +1,65 @@
+//! Assertions of the invariants that the heads of modules state.
+//!
+//! | thread | the condition | a breach |
+//! |---|---|---|
+//! | of a simulation ([`watch`]), in any build | is evaluated | is recorded, and the node goes on as a release would |
+//! | any other, in a debug build | is evaluated | panics |
+//! | any other, in a release build | is skipped, for one load of a thread-local flag | |
+//!
+//! A simulation records a breach because a panic would only end one task, or stop a store, which the run takes for a crash.
+//!
+//! A condition has no effects, and no bytes from a disk, a peer or a client can make it false: those get an error.
+
+use std::cell::{Cell, RefCell};
+use std::fmt;
+use std::panic::Location;
+
+/// Maximum breaches that are kept. One bug usually breaks its invariant again and again.
+const MOST_BREACHES: usize = 8;
+
+std::thread_local! {
+    static IS_WATCHED: Cell<bool> = const { Cell::new(false) };
+    static BREACHES: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Asserts an invariant, as [the module](mod@crate::invariant) describes. The message says what has gone wrong.
+#[macro_export]
+macro_rules! invariant {
+    ($condition:expr, $($message:tt)+) => {
+        if $crate::invariant::is_checked() {
+            let holds: bool = $condition;
+            if !holds {
+                $crate::invariant::breach(format_args!($($message)+));
+            }
+        }
+    };
+}
+
+/// Whether this thread checks invariants.
+#[inline]
+pub fn is_checked() -> bool {
+    cfg!(debug_assertions) || IS_WATCHED.get()
+}
+
+/// Makes this thread check invariants from now on, and record their breaches.
+pub fn watch() {
+    IS_WATCHED.set(true);
+}
+
+/// The breaches that this thread has recorded since the last call, each with its place in the source.
+pub fn take_breaches() -> Vec<String> {
+    BREACHES.take()
+}
+
+#[doc(hidden)]
+#[cold]
+#[track_caller]
+pub fn breach(message: fmt::Arguments<'_>) {
+    let breach = format!("an invariant is broken at {}: {message}", Location::caller());
+    assert!(IS_WATCHED.get(), "{breach}");
+    BREACHES.with_borrow_mut(|breaches| {
+        if breaches.len() < MOST_BREACHES && !breaches.contains(&breach) {
+            breaches.push(breach);
+        }
+    });
+}
