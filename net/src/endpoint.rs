@@ -15,6 +15,7 @@ use quinn::{
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio_util::task::TaskTracker;
 
+use crate::datagrams::{CountedSocket, Datagrams};
 use crate::identity::Identity;
 use crate::runtime::Runtime;
 
@@ -118,6 +119,7 @@ pub(crate) fn is_certificate_error(error: &ConnectionError) -> bool {
 pub(crate) struct CountedRuntime {
     pub(crate) runtime: Runtime,
     pub(crate) tasks: TaskTracker,
+    pub(crate) datagrams: Arc<Datagrams>,
 }
 
 impl quinn::Runtime for CountedRuntime {
@@ -131,7 +133,8 @@ impl quinn::Runtime for CountedRuntime {
 
     fn wrap_udp_socket(&self, socket: std::net::UdpSocket) -> io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
         let _inside = self.runtime.enter();
-        quinn::TokioRuntime.wrap_udp_socket(socket)
+        let socket = quinn::TokioRuntime.wrap_udp_socket(socket)?;
+        Ok(Arc::new(CountedSocket { socket, datagrams: self.datagrams.clone() }))
     }
 
     fn now(&self) -> std::time::Instant {

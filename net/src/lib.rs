@@ -5,8 +5,9 @@
 //!          trust (the certificates of servers outside the cluster)
 //!   what:  transport (Transport, Handler, Message, NetError)  frame (bytes on a stream)             codec (bincode, bounded)
 //!   how:   quic (real sockets)                                loopback (one process, no sockets)
+//!          datagrams (their count)
 //!   when:  runtime (the only source of time, tasks and randomness)           process (whose they are, in a simulation)
-//!          backoff (pauses between retries)
+//!          backoff (pauses between retries)     long_work (keeps workers free)     scheduler (the slices of threads)
 //! ```
 //!
 //! A node binds one UDP socket. Between two nodes there is one connection, used in both directions. Its streams have
@@ -25,20 +26,24 @@
 
 mod backoff;
 pub mod codec;
+mod datagrams;
 mod endpoint;
 pub mod frame;
 pub mod identity;
 pub mod join;
+pub mod long_work;
 pub mod loopback;
 pub mod process;
 pub mod quic;
 pub mod runtime;
+pub mod scheduler;
 mod stream;
 pub mod token;
 pub mod transport;
 pub mod trust;
 
 pub use backoff::Backoff;
+pub use datagrams::Datagrams;
 pub use identity::{ClusterAuthority, ClusterId, Identity, IdentityError, NodeKey};
 pub use join::{JoinError, JoinHandler, JoinReply, JoinRequest};
 pub use loopback::Hub;

@@ -4,7 +4,7 @@
 //! same code:
 //!
 //! ```text
-//!               now(), sleep()       wall()                       random                            blocking work
+//!               now(), sleep()       wall()                       random                            blocking and long work
 //!   real        tokio's clock        the system's clock           seeded by the operating system    on a thread of its own
 //!   seeded      tokio's clock        a fixed date + now()         a function of the seed            in place
 //!   simulated   its process's clock  a fixed date + now()         a function of the seed            in place
@@ -26,7 +26,9 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use crate::long_work::{self, Turns};
 use crate::process::Process;
+use crate::scheduler::with_long_slices;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -53,6 +55,8 @@ struct Shared {
     wall: Wall,
     /// The simulated process that owns these tasks and this clock, if any.
     process: Option<Process>,
+    /// Made at the first turn, since counting the processors reads files.
+    turns: OnceLock<Turns>,
 }
 
 enum Wall {
@@ -94,7 +98,8 @@ impl Runtime {
     fn new(mut source: StdRng, wall: Wall, process: Option<Process>) -> Self {
         let mut root = [0; 32];
         source.fill_bytes(&mut root);
-        Self { shared: Arc::new(Shared { root, source: Mutex::new(source), wall, process }), home: None }
+        let shared = Shared { root, source: Mutex::new(source), wall, process, turns: OnceLock::new() };
+        Self { shared: Arc::new(shared), home: None }
     }
 
     /// Whether everything runs in one thread, under virtual time.
@@ -178,9 +183,37 @@ impl Runtime {
     /// panicked.
     pub async fn blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
         match &self.shared.wall {
-            Wall::System => tokio::task::spawn_blocking(work).await.ok(),
+            Wall::System => tokio::task::spawn_blocking(|| with_long_slices(work)).await.ok(),
             Wall::Virtual(_) => Some(work()),
         }
+    }
+
+    /// Runs `work`, and moves it to other threads while it is [long](long_work): once it has computed for `allowance`, and
+    /// for as long as it goes on computing between its waits. If time is virtual, it stays in place.
+    pub fn demote_after<T: Send + 'static>(
+        &self,
+        allowance: Duration,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> BoxFuture<'static, T> {
+        match &self.shared.wall {
+            Wall::System => Box::pin(long_work::run(self.clone(), allowance, Box::pin(work))),
+            Wall::Virtual(_) => Box::pin(work),
+        }
+    }
+
+    /// As [`Runtime::demote_after`], for work that is known to be long.
+    pub fn demote<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> BoxFuture<'static, T> {
+        self.demote_after(Duration::ZERO, work)
+    }
+
+    /// The time that demoted work has spent on other threads.
+    #[must_use]
+    pub fn long_work_time(&self) -> Duration {
+        self.shared.turns.get().map_or(Duration::ZERO, Turns::taken)
+    }
+
+    pub(crate) fn turns(&self) -> &Turns {
+        self.shared.turns.get_or_init(Turns::new)
     }
 
     /// The next random number of the shared generator.

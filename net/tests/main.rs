@@ -1,9 +1,10 @@
-//! The transport and joins, over real sockets.
+//! The transport and joins, over real sockets, and long work on real threads.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
 mod hostile;
 mod join;
+mod long_work;
 mod narrow;
 mod quic;
 mod support;

@@ -298,7 +298,7 @@ impl RowSource for Pieces<'_> {
         while self.reading.len() < PIECES_AHEAD
             && let Some(piece) = self.pieces.pop_front()
         {
-            let read = read_piece(self.archive.clone(), self.source.clone(), piece);
+            let read = self.archive.runtime.demote(read_piece(self.archive.clone(), self.source.clone(), piece));
             self.reading.push_back(AbortOnDropHandle::new(self.archive.runtime.spawn(read)));
         }
         self.job.stage(self.total - self.pieces.len() - self.reading.len(), self.total, "pieces");

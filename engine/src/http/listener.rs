@@ -13,7 +13,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use quorate_net::runtime::Runtime;
-use quorate_types::interrupt::share_thread;
+use quorate_types::interrupt::{SHORT_REQUEST, share_thread};
 use std::convert::Infallible;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -159,7 +159,8 @@ async fn accept_all(socket: TcpListener, site: Arc<Site>) {
             Ok((stream, from)) => {
                 let close = stop.child_token();
                 let served = serve(stream, from, site.clone(), slots.take(close.clone()));
-                drop(site.runtime.spawn(share_thread(close.run_until_cancelled_owned(served))));
+                let served = share_thread(close.run_until_cancelled_owned(served));
+                drop(site.runtime.spawn(site.runtime.demote_after(SHORT_REQUEST, served)));
                 // Yield before the next accept, so that the new connection reads its request and a closed one frees its
                 // descriptor.
                 tokio::task::yield_now().await;

@@ -2,6 +2,7 @@
 
 use super::health::lagging::LAGGING;
 use super::health::warnings::Stranger;
+use super::health::work::Counters;
 use super::membership::gate::{BULK_RAFT, CONTROL_RAFT, GREET, Gate};
 use super::membership::members::Members;
 use super::placement::Order;
@@ -67,6 +68,7 @@ pub(crate) struct Dispatch {
     pub(super) store: StoreHandle,
     pub(super) server: Server,
     pub(super) images: images::Receiver,
+    pub(super) counters: Arc<Counters>,
     pub(super) whole: OnceLock<(Weak<Inner>, Arc<Backends>)>,
 }
 
@@ -168,12 +170,14 @@ impl Handler for Dispatch {
     }
 
     fn on_message(&self, from: PeerId, message: Message) {
+        self.counters.messages.count_received();
         if self.refusal(from).is_none() {
             self.gate.receive(NodeId(from.0), &message);
         }
     }
 
     async fn on_call(&self, from: PeerId, message: Message) -> Bytes {
+        self.counters.calls.count_received();
         if self.refusal(from).is_some() {
             return Bytes::new();
         }

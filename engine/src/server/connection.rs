@@ -24,6 +24,7 @@ use futures::future::{OptionFuture, join};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use pgwire::messages::{copy, extendedquery, simplequery, terminate};
+use quorate_net::long_work;
 use quorate_net::runtime::boxed;
 use std::future::ready;
 use std::pin::Pin;
@@ -223,6 +224,7 @@ impl Connection {
         }
         self.send_notifications()?;
         self.output.ready(self.session.transaction_status());
+        long_work::restart();
         Ok(())
     }
 

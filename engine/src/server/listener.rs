@@ -15,6 +15,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use quorate_exec::cluster::Trust;
 use quorate_net::runtime::JoinHandle;
+use quorate_types::interrupt::SHORT_REQUEST;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -220,8 +221,9 @@ async fn accept(socket: &TcpListener, shared: &Arc<Shared>) -> Option<JoinHandle
     };
     let (shared, room) = (shared.clone(), Room::at(&stream));
     let surplus = room.is_used_up().then_some(surplus);
-    Some(runtime.spawn(async move {
+    let served = async move {
         quorate_types::interrupt::share_thread(shared.entry.serve(stream, room)).await;
         drop((permit, surplus));
-    }))
+    };
+    Some(runtime.spawn(runtime.demote_after(SHORT_REQUEST, served)))
 }

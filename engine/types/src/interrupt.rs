@@ -33,6 +33,8 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 const STEPS: usize = 512;
 /// How long a statement may keep its thread to itself.
 const SLICE: Duration = Duration::from_millis(2);
+/// The computing after which a request of a client counts as [long work](quorate_net::long_work).
+pub const SHORT_REQUEST: Duration = SLICE.saturating_mul(3);
 /// How long other tasks wait for a statement that cannot yield.
 const PATIENCE: Duration = Duration::from_millis(20);
 /// Time for a new thread to take over the tasks of this one.

@@ -18,6 +18,7 @@ use super::NODE_PROTOCOL;
 use super::lane::Lane;
 use super::link::{self, CloseCode, Link};
 use super::peer::{Installed, Peer};
+use crate::datagrams::Datagrams;
 use crate::endpoint::{CountedRuntime, endpoint_config, open_socket, server_config, transport_config};
 use crate::identity::{Identity, IdentityError, name_of};
 use crate::join::{JOIN_PROTOCOL, JoinHandler};
@@ -42,6 +43,7 @@ pub(super) struct Core {
     pub(super) join_slots: Semaphore,
     pub(super) closed: CancellationToken,
     pub(super) identity: Identity,
+    pub(super) datagrams: Arc<Datagrams>,
     client: quinn::ClientConfig,
     tasks: TaskTracker,
     /// Gone after closing. Held for a clone only.
@@ -59,8 +61,9 @@ impl Core {
         runtime: Runtime,
     ) -> Result<Arc<Self>, NetError> {
         let bind_error = |source| NetError::Bind { address, source };
-        let tasks = TaskTracker::new();
-        let counted = Arc::new(CountedRuntime { runtime: runtime.clone(), tasks: tasks.clone() });
+        let (tasks, datagrams) = (TaskTracker::new(), Arc::<Datagrams>::default());
+        let counted =
+            Arc::new(CountedRuntime { runtime: runtime.clone(), tasks: tasks.clone(), datagrams: datagrams.clone() });
         let (client, server) = quic_configs(&identity)?;
         let socket = open_socket(address).map_err(bind_error)?;
         let endpoint = Endpoint::new(endpoint_config(&identity, &runtime), Some(server), socket, counted);
@@ -75,6 +78,7 @@ impl Core {
             join_slots: Semaphore::new(JOINERS),
             closed: CancellationToken::new(),
             identity,
+            datagrams,
             client,
             tasks,
             endpoint: RwLock::new(Some(endpoint)),

@@ -81,6 +81,12 @@ impl QuicTransport {
         core.spawn(accept::run(core.clone()));
         Ok(Arc::new(Self { core }))
     }
+
+    /// The counters of the socket, which outlive it.
+    #[must_use]
+    pub fn datagrams(&self) -> Arc<crate::Datagrams> {
+        self.core.datagrams.clone()
+    }
 }
 
 impl Drop for QuicTransport {

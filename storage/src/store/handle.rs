@@ -134,6 +134,11 @@ impl StoreHandle {
         self.views.syncs.lock().clone()
     }
 
+    /// The number of Raft entries that this store has appended to its log, as leader and as follower.
+    pub fn logged_entries(&self) -> u64 {
+        self.views.entries.load(std::sync::atomic::Ordering::Relaxed)
+    }
+
     /// Whether the image that this header announces is wanted; asked before the rest of it is received.
     pub async fn offer_image(&self, header: ImageHeader) -> bool {
         let (reply, answer) = tokio::sync::oneshot::channel();

@@ -146,6 +146,8 @@ impl Store {
         pass.batch.granted = self.raise_granted(pass.granted);
         let granted = pass.batch.granted.unwrap_or(self.granted);
         if !pass.batch.groups.is_empty() || granted > self.granted {
+            let entries: usize = pass.batch.groups.iter().map(|group| group.entries.len()).sum();
+            self.views.entries.fetch_add(entries as u64, std::sync::atomic::Ordering::Relaxed);
             self.views.marks.count(&mut pass.batch, pass.votes, self.ticks);
             match self.log.append(pass.batch, !planted("fsync-skipped")) {
                 Err(_) if planted("fsync-failure-ignored") => {}

@@ -40,6 +40,8 @@ pub struct Views {
     pub(super) damage: super::damage::DamagedReplicas,
     /// The durations of the passes that synced the log. Locked for one addition or copy.
     pub(super) syncs: Mutex<Histogram>,
+    /// The entries that were appended to the log.
+    pub(super) entries: AtomicU64,
 }
 
 impl Views {

@@ -27,7 +27,7 @@ use quorate_storage::store::ReplicaView;
 use quorate_storage::{Command, Engine, Feature, Keyspace, NodeId, ORACLE_RANGE, Op, Outcome, RangeId, Role, Span};
 use std::cell::Cell;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::MutexGuard;
 
@@ -65,6 +65,8 @@ struct Shared {
     writing: tokio::sync::Mutex<()>,
     /// Whether a task is renewing the window.
     renewing: AtomicBool,
+    /// The requests that were answered with IDs.
+    requests: AtomicU64,
 }
 
 /// A term that is being served.
@@ -133,6 +135,7 @@ impl OracleService {
             held: Mutex::new(None),
             writing: tokio::sync::Mutex::new(()),
             renewing: AtomicBool::new(false),
+            requests: AtomicU64::new(0),
         };
         OracleService { shared: Arc::new(shared) }
     }
@@ -140,6 +143,11 @@ impl OracleService {
     /// The node that sent most requests while this one led.
     pub fn usage(&self) -> Usage {
         *self.shared.usage.lock()
+    }
+
+    /// The number of requests that this node has answered as the oracle. One may stand for many statements.
+    pub fn requests(&self) -> u64 {
+        self.shared.requests.load(Ordering::Relaxed)
     }
 
     /// An S for a statement that had begun on `asker` before that read the term of its `witness`; `None` if this node does not lead.
@@ -182,6 +190,7 @@ impl OracleService {
         let opening = sample.filter(|sample| serving.past.note(sample.0, sample.1));
         let burst = sample.zip(retention).and_then(|((now, _), kept)| serving.past.begin_burst(now, kept));
         drop(state);
+        self.shared.requests.fetch_add(u64::from(allocation.is_some()), Ordering::Relaxed);
         if let Some(retention) = retention.filter(|_| opening.is_some() || burst.is_some()) {
             self.mark_soon(term, opening, burst, retention);
         }

@@ -102,6 +102,7 @@ pub(crate) use atomic::{Atomic, commit_atomically};
 pub use follower::RangePromise;
 pub use gateways::{Alive, Gateways};
 pub use horizon::HOLD_LIMIT;
+pub(crate) use reduce::SHORT_WORK;
 pub use registry::Participants;
 pub use seal::{MergeRule, Merged};
 pub use service::{Ended, Ids, Participant, Resolver};

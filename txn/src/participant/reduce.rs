@@ -3,7 +3,7 @@
 
 use super::admit::Reading;
 use super::service::{Halt, Participant};
-use crate::api::{RangeRequest, Read, Reply, TxnMeta};
+use crate::api::{RangeRequest, Read, Reply, Request, TxnMeta};
 use crate::mvcc::Walk;
 use crate::reduce::Reduction;
 use quorate_storage::Span;
@@ -15,6 +15,10 @@ use std::time::Duration;
 
 /// How long a piece runs before it yields its thread.
 const SLICE: Duration = Duration::from_micros(500);
+/// The computing after which a reduction or a collection counts as [long work](quorate_net::long_work).
+pub(crate) const SHORT_WORK: Duration = SLICE.saturating_mul(3);
+/// A scan that asks for this many pairs is probably a later page of a long one.
+const LONG_PAGE: u64 = 1024;
 /// Maximum pairs in a piece. This bounds the work wasted when a gateway on another node cancels.
 const PIECE_PAIRS: u64 = 1 << 17;
 /// Time limit of a piece, so that on a slow node it ends well before its call times out.
@@ -32,6 +36,17 @@ impl Drop for AbortOnDrop {
     }
 }
 
+impl Request {
+    /// Whether it may read so much that other requests should not wait behind it. It takes no latch and no lock.
+    pub(crate) fn may_read_much(&self) -> bool {
+        match self {
+            Request::Reduce { .. } | Request::Changes(_) => true,
+            Request::Read { reads, lock: None, .. } => matches!(reads[..], [Read::Scan { limit: LONG_PAGE.., .. }]),
+            _ => false,
+        }
+    }
+}
+
 impl Participant {
     /// Handles a request on the statement threads: the network threads are few, and other nodes wait for them.
     pub(crate) async fn handle_beside_network(self: Arc<Self>, request: RangeRequest) -> Reply {
@@ -39,7 +54,7 @@ impl Participant {
         if runtime.is_simulated() {
             return self.handle(request).await;
         }
-        let task = runtime.spawn(async move { self.handle(request).await });
+        let task = runtime.spawn(runtime.demote_after(SHORT_WORK, async move { self.handle(request).await }));
         let _abort = AbortOnDrop(task.abort_handle());
         task.await.unwrap_or(Reply::Declined)
     }

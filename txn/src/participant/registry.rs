@@ -4,6 +4,7 @@ use super::batcher::ProposalBatcher;
 use super::gateways::{Alive, Gateways};
 use super::horizon::{Due, HOLD_LIMIT, Horizon};
 use super::memory::{RangeMemory, SWEEP};
+use super::reduce::SHORT_WORK;
 use super::service::{Halt, Ids, Participant, Parts, Resolver, Seams};
 use super::state::Floors;
 use crate::deadlock::{Refusal, Wait};
@@ -163,7 +164,7 @@ impl Participants {
             if due == Due::default() {
                 self.collecting.store(false, Ordering::Release);
             } else {
-                self.parts.runtime.spawn(self.clone().collect(due));
+                self.parts.runtime.spawn(self.parts.runtime.demote_after(SHORT_WORK, self.clone().collect(due)));
             }
         }
     }
@@ -282,6 +283,11 @@ impl Participants {
     /// For each range that this node leads: how long it has led it, and which node has sent most of its requests.
     pub fn usage(&self) -> BTreeMap<RangeId, (Duration, Usage)> {
         self.map.read().iter().map(|(range, participant)| (*range, participant.usage())).collect()
+    }
+
+    /// The number of requests that this node has evaluated as a leader, for its own sessions and for other nodes.
+    pub fn requests(&self) -> u64 {
+        self.parts.seams.requests.load(Ordering::Relaxed)
     }
 
     /// Takes the sample of the keys that were asked for since the last call.

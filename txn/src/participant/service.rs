@@ -82,6 +82,8 @@ pub(super) struct Seams {
     pub footprints: crate::footprint::Footprints,
     /// See [`Seams::round_trip`]; in microseconds.
     pub round_trip: AtomicU64,
+    /// The requests that the participants have accepted.
+    pub requests: AtomicU64,
 }
 
 impl Seams {
@@ -233,6 +235,7 @@ impl Participant {
         if !covers(&view, &request.request) {
             return Err(self.epoch_mismatch(&view));
         }
+        self.seams.requests.fetch_add(1, Ordering::Relaxed);
         if let Some(meta) = transaction_of(&request.request) {
             let serial = self.usage.lock().count(NodeId(meta.attempt.gateway));
             if let Some(touch) = crate::heat::sampled(serial, &request.request) {

@@ -1,7 +1,7 @@
 //! The receiving side: serves the calls of other nodes' routers, oracle clients and directory clients.
 
 use super::directory::DirectoryService;
-use crate::api::{Blob, RangeRequest, Reply, Request};
+use crate::api::{Blob, RangeRequest, Reply};
 use crate::bulletin::Bulletin;
 use crate::deadlock::Detector;
 use crate::inspect::{Commits, Inspection, Open};
@@ -79,7 +79,7 @@ impl Server {
 
     pub(super) async fn handle(&self, request: RangeRequest) -> Reply {
         if let Some(participant) = self.participants.get(request.range) {
-            if matches!(request.request, Request::Reduce { .. }) {
+            if request.request.may_read_much() {
                 return Box::pin(participant.handle_beside_network(request)).await;
             }
             return participant.handle(request).await;

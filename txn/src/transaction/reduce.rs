@@ -15,12 +15,14 @@ use super::handle::Transaction;
 use crate::Columns;
 use crate::api::{Blob, Reply, Request, TxnMeta};
 use crate::error::{Error, Result};
+use crate::participant::SHORT_WORK;
 use crate::router::{Answer, Router};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -35,6 +37,8 @@ const AHEAD_BYTES: usize = 1 << 20;
 const MOST_EARNED_BYTES: usize = 16 << 20;
 /// Stored bytes of the first part of a scan; each further part has twice as many, up to the second number.
 const PART_BYTES: (u64, u64) = (512 << 10, 4 << 20);
+/// The parts of a scan that begin in place. All further ones are [long work](quorate_net::long_work) from their start.
+const SHORT_PARTS: usize = RANGES_AT_ONCE;
 /// The minimum bytes that a piece is charged.
 const PIECE_BYTES: usize = 1 << 10;
 
@@ -50,6 +54,8 @@ pub struct ReducedScan {
     parts: VecDeque<Span>,
     waiting: VecDeque<Span>,
     part_bytes: u64,
+    /// The number of parts that have been started.
+    started: usize,
     /// The number of ranges whose pieces have all been taken, and the total.
     ranges: (u64, u64),
 }
@@ -112,7 +118,9 @@ impl ReducedScan {
             let (pieces, receiver) = unbounded_channel();
             let task = RangeTask { router: Arc::clone(router), meta: self.meta, program: self.program.clone(), pieces };
             let ahead = Arc::new(Semaphore::new(AHEAD_BYTES));
-            router.tasks().spawn(task.run(span, Arc::clone(&ahead), permit));
+            let allowance = if self.started < SHORT_PARTS { SHORT_WORK } else { Duration::ZERO };
+            self.started += 1;
+            router.tasks().spawn(router.runtime().demote_after(allowance, task.run(span, Arc::clone(&ahead), permit)));
             let is_last_part = self.parts.is_empty();
             self.running.push_back(RunningRange { pieces: receiver, ahead, earned: 0, is_last_part });
         }
@@ -158,6 +166,7 @@ impl Transaction {
             running: VecDeque::new(),
             parts: VecDeque::new(),
             part_bytes: PART_BYTES.0,
+            started: 0,
             ranges: (0, waiting.len() as u64),
             waiting,
         })

@@ -81,7 +81,7 @@ impl VectorIndexes {
         }
         // The interrupt makes the worker yield its thread as a statement does.
         let interrupt = Interrupt::new(self.runtime.clone(), Arc::default(), None);
-        self.client.spawn(interrupt.watch(self.clone().work(space.clone())));
+        self.client.spawn(self.runtime.demote(interrupt.watch(self.clone().work(space.clone()))));
     }
 
     async fn work(self: Arc<Self>, space: Space) {

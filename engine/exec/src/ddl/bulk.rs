@@ -175,7 +175,8 @@ impl<'c> ChunkCommitter<'c> {
     /// Begins the commit of a chunk, after the end of the previous one.
     pub async fn begin(&mut self, chunk: WriteBatch) -> Result<()> {
         self.finish().await?;
-        let task = self.client.router().runtime().spawn(commit(self.client.clone(), chunk));
+        let runtime = self.client.router().runtime();
+        let task = runtime.spawn(runtime.demote(commit(self.client.clone(), chunk)));
         self.running = Some(AbortOnDropHandle::new(task));
         // A new task stays on this thread until the current one yields.
         tokio::task::yield_now().await;

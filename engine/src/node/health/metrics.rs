@@ -293,6 +293,22 @@ impl Metrics {
         self.by(Gauge, ["quorate_net_rtt_seconds", "peer"], "Round trip to another member.", trips);
     }
 
+    fn add_work(&mut self, inner: &Inner) {
+        use MetricType::Counter;
+        let work = inner.work();
+        let both =
+            |[sent, received]: [u64; 2]| vec![("sent".into(), sent as f64), ("received".into(), received as f64)];
+        self.one(Counter, "quorate_range_requests", "Requests evaluated as a leader.", work.requests as f64);
+        self.one(Counter, "quorate_oracle_requests", "Requests answered as the oracle.", work.oracle_requests as f64);
+        self.one(Counter, "quorate_raft_entries", "Entries appended to the Raft log.", work.entries as f64);
+        self.by(Counter, ["quorate_net_calls", "direction"], "Calls between nodes.", both(work.calls));
+        self.by(Counter, ["quorate_net_messages", "direction"], "One-way messages of Raft.", both(work.messages));
+        self.by(Counter, ["quorate_net_datagrams", "direction"], "UDP datagrams.", both(work.datagrams));
+        self.by(Counter, ["quorate_pool_cpu_seconds", "pool"], "CPU time by pool of threads.", inner.pool_seconds());
+        let long = inner.runtime.long_work_time().as_secs_f64();
+        self.one(Counter, "quorate_long_work_seconds", "Time of long statements and jobs on their own threads.", long);
+    }
+
     fn add_stored(&mut self, Stored { backups, holds, lost_holds, subscriptions }: Stored, now: u64) {
         use MetricType::Gauge;
         let times = backups.into_iter().map(|(store, time)| (store, time as f64 / 1e6)).collect();
@@ -387,6 +403,7 @@ impl Node {
             in_doubt as f64,
         );
         all.add_ranges(&readings);
+        all.add_work(inner);
         all.add_machine(&readings);
         all.add_memory(inner);
         all.add_damage(inner);

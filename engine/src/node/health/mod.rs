@@ -9,6 +9,7 @@
 //! | `lagging.rs` | voters that do not keep up with their leaders |
 //! | `warnings.rs` | conditions that need an operator |
 //! | `metrics.rs` | the node's metrics, in the OpenMetrics format |
+//! | `work.rs` | counts of requests, messages and entries, and the CPU time of threads |
 //! | `monitor.rs` | samples of metrics and heat, and questions to other nodes |
 //! | `checksum.rs` | CHECK: compares the replicas of each range |
 //! | `damage.rs` | paces the scrub, and reports damaged replicas |
@@ -21,6 +22,7 @@ pub(super) mod lagging;
 pub(super) mod metrics;
 pub(super) mod monitor;
 pub(super) mod warnings;
+pub(super) mod work;
 
 use super::placement::voters_among;
 

@@ -6,6 +6,7 @@
 //! The transport's handler refers back to the layers that send through it. Closing breaks that cycle, which would keep the
 //! data directory of a stopped node open.
 
+use crate::node::health::work::Counters;
 use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::RwLock;
@@ -14,11 +15,12 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Delegates to the transport while there is one.
+/// Delegates to the transport while there is one, and counts what it sends.
 #[derive(Default)]
 pub(crate) struct LateTransport {
     /// Held to copy the handle, never while something is sent: that may lead back here.
     bound: RwLock<Option<Arc<dyn Transport>>>,
+    pub(super) counters: Arc<Counters>,
 }
 
 impl LateTransport {
@@ -36,15 +38,15 @@ impl LateTransport {
 impl Transport for LateTransport {
     fn send(&self, to: PeerId, message: Message) {
         if let Some(transport) = self.bound() {
+            self.counters.messages.count_sent();
             transport.send(to, message);
         }
     }
 
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError> {
-        match self.bound() {
-            Some(transport) => transport.call(to, message, deadline).await,
-            None => Err(NetError::Unreachable { peer: to }),
-        }
+        let transport = self.bound().ok_or(NetError::Unreachable { peer: to })?;
+        self.counters.calls.count_sent();
+        transport.call(to, message, deadline).await
     }
 
     async fn send_bulk(

@@ -39,23 +39,36 @@ impl Process {
     /// The figures of this moment; `None` on systems without `/proc`.
     #[must_use]
     pub fn current() -> Option<Process> {
-        /// The unit of times in `/proc`, on all architectures that Quorate runs on.
-        const TICKS: f64 = 100.0;
         let (stat, status) = (read_to_string("/proc/self/stat").ok()?, read_to_string("/proc/self/status").ok()?);
-        // The name of the program, in parentheses, may hold spaces.
-        let times = stat.rsplit_once(')')?.1.split_ascii_whitespace().skip(11).take(2);
-        let ticks: f64 = times.map(|ticks| ticks.parse::<f64>().ok()).sum::<Option<f64>>()?;
         let bytes = |name| {
             let kib = status.lines().find_map(|line| line.strip_prefix(name)?.trim().strip_suffix(" kB"))?;
             Some(kib.parse::<u64>().ok()? << 10)
         };
         Some(Process {
-            cpu_seconds: ticks / TICKS,
+            cpu_seconds: name_and_seconds(&stat)?.1,
             resident_bytes: bytes("VmRSS:")?,
             file_bytes: bytes("RssFile:").unwrap_or(0),
             heap_bytes: HEAP_BYTES.get().map(|bytes| bytes()),
         })
     }
+}
+
+/// The name and the CPU time of each thread of this process; empty on systems without `/proc`.
+pub(in crate::node) fn thread_seconds() -> Vec<(String, f64)> {
+    let threads = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
+    let stats = threads.filter_map(|thread| read_to_string(thread.path().join("stat")).ok());
+    stats.filter_map(|stat| name_and_seconds(&stat).map(|(name, seconds)| (name.to_owned(), seconds))).collect()
+}
+
+/// The name and the CPU time in the file `stat` of a process or thread.
+fn name_and_seconds(stat: &str) -> Option<(&str, f64)> {
+    /// The unit of times in `/proc`, on all architectures that Quorate runs on.
+    const TICKS: f64 = 100.0;
+    // The name, in parentheses, may hold spaces.
+    let (name, fields) = stat.split_once('(')?.1.rsplit_once(')')?;
+    let times = fields.split_ascii_whitespace().skip(11).take(2);
+    let ticks: f64 = times.map(|ticks| ticks.parse::<f64>().ok()).sum::<Option<f64>>()?;
+    Some((name, ticks / TICKS))
 }
 
 fn memory_in(read: impl Fn(&Path) -> Option<String>) -> u64 {

@@ -18,7 +18,7 @@ pub(super) mod running;
 pub(super) mod simulated;
 pub(super) mod storage;
 mod store_loops;
-mod threads;
+pub(super) mod threads;
 
 use super::MemoryBudget;
 use super::dispatch::Dispatch;
@@ -316,6 +316,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
         participants,
         client,
         transport,
+        counters: late.counters.clone(),
         network_lives,
         threads,
         place: kept,
@@ -366,6 +367,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         store: store.clone(),
         server: client.server().clone(),
         images: images::Receiver::new(store.clone(), client.scratch().cloned(), runtime.clone()),
+        counters: late.counters.clone(),
         whole: OnceLock::new(),
     });
     let mut advertised = Vec::new();
@@ -399,7 +401,9 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
             running.threads.lock().push(thread);
             let transport =
                 QuicTransport::bind(network.listen, identity, dispatch.clone(), Some(join), runtime.on(home));
-            late.bind(transport.map_err(|error| network_error(network.listen, &error))?);
+            let transport = transport.map_err(|error| network_error(network.listen, &error))?;
+            late.counters.datagrams.get_or_init(|| transport.datagrams());
+            late.bind(transport);
             let bound = late.local_addr();
             advertised = identity::addresses(&network, bound).iter().map(SocketAddr::to_string).collect();
             cluster.listened = Some(bound);
@@ -461,9 +465,9 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     start_upkeep(&inner, cluster);
     let gateway = Arc::new(Gateway::new(client.clone(), runtime.clone(), inner.clone()));
     inner.gateway.get_or_init(|| Arc::downgrade(&gateway));
-    tasks.spawn(super::upkeep::statistics::refresh(Arc::downgrade(&gateway)));
+    tasks.spawn_long(super::upkeep::statistics::refresh(Arc::downgrade(&gateway)));
     tasks.spawn(super::upkeep::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
-    tasks.spawn(crate::job::run_jobs(Arc::downgrade(&gateway)));
+    tasks.spawn_long(crate::job::run_jobs(Arc::downgrade(&gateway)));
     dispatch.complete(Arc::downgrade(&inner), gateway.backends.clone());
     Ok(Node { inner, gateway })
 }
@@ -473,7 +477,7 @@ fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
     tasks.spawn(upkeep::directory(node()));
     tasks.spawn(super::health::damage::scrub(node()));
     tasks.spawn(super::health::damage::report(node()));
-    tasks.spawn(super::upkeep::space::free_space(node()));
+    tasks.spawn_long(super::upkeep::space::free_space(node()));
     tasks.spawn(placement::merge_idle(node()));
     let Some(transport) = inner.running.transport.clone() else { return };
     for unknown in

@@ -7,6 +7,7 @@
 //! It can be opened again once the handles in here are dropped too. Only its last memtable is freed later.
 
 use super::storage::NodeHome;
+use crate::node::health::work::Counters;
 use parking_lot::Mutex;
 use quorate_net::Transport;
 use quorate_net::runtime::Runtime;
@@ -58,6 +59,11 @@ impl Tasks {
         });
         drop(self.runtime.spawn(tracked));
     }
+
+    /// Spawns a task that computes at times, and then gives way to short statements.
+    pub(in crate::node) fn spawn_long(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.spawn(self.runtime.demote(task));
+    }
 }
 
 /// The tasks and threads of a node, and what they work on.
@@ -71,6 +77,7 @@ pub(crate) struct Running {
     pub(in crate::node) client: Client,
     /// None if the node is alone.
     pub(in crate::node) transport: Option<Arc<dyn Transport>>,
+    pub(in crate::node) counters: Arc<Counters>,
     /// The network's threads run until this is dropped; held for moments only.
     pub(super) network_lives: Mutex<Option<DropGuard>>,
     /// Taken by the first stop; held for moments only.

@@ -33,7 +33,7 @@ pub(super) fn run_threads(
     let served = Served(engine.clone());
     let serve = |role, duty| {
         let engine = engine.clone();
-        threads::spawn_named(id.0, role, move || engine.serve(duty)).map_err(thread_error)
+        threads::spawn_long(id.0, role, move || engine.serve(duty)).map_err(thread_error)
     };
     let mut threads = Vec::new();
     if engine.has_duties() {

@@ -1,0 +1,93 @@
+//! Counts the work of a node by its units: requests, messages, entries, and the CPU time of each pool of threads.
+//!
+//! Divided by statements, the counts show what a workload costs; compared between nodes, they show which one carries it.
+
+use crate::node::Inner;
+use crate::node::start::{machine, threads};
+use parking_lot::Mutex;
+use quorate_net::Datagrams;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+
+/// The pool of all threads that no node has started: the runtime's workers, and those for long and for blocking work.
+const SQL_POOL: &str = "sql";
+
+/// A count in each direction.
+#[derive(Default)]
+pub(in crate::node) struct BothWays {
+    sent: AtomicU64,
+    received: AtomicU64,
+}
+
+impl BothWays {
+    pub(in crate::node) fn count_sent(&self) {
+        self.sent.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(in crate::node) fn count_received(&self) {
+        self.received.fetch_add(1, Ordering::Relaxed);
+    }
+
+    fn read(&self) -> [u64; 2] {
+        [&self.sent, &self.received].map(|count| count.load(Ordering::Relaxed))
+    }
+}
+
+/// The counters that no lower layer keeps.
+#[derive(Default)]
+pub(in crate::node) struct Counters {
+    /// One-way messages, each of which may carry those of many Raft groups.
+    pub(in crate::node) messages: BothWays,
+    pub(in crate::node) calls: BothWays,
+    /// Set once the node has a socket.
+    pub(in crate::node) datagrams: OnceLock<Arc<Datagrams>>,
+    /// The greatest reading of each pool. A counter must not fall when a thread ends, or by rounding. Held for one update.
+    pools: Mutex<BTreeMap<String, f64>>,
+}
+
+/// The work of a node since its start. Pairs count what it has sent, and what it has received.
+pub(super) struct Work {
+    pub(super) requests: u64,
+    pub(super) oracle_requests: u64,
+    pub(super) entries: u64,
+    pub(super) messages: [u64; 2],
+    pub(super) calls: [u64; 2],
+    pub(super) datagrams: [u64; 2],
+}
+
+impl Inner {
+    pub(super) fn work(&self) -> Work {
+        let (running, counters) = (&self.running, &self.running.counters);
+        Work {
+            requests: running.participants.requests(),
+            oracle_requests: running.client.oracle().service().requests(),
+            entries: running.store.logged_entries(),
+            messages: counters.messages.read(),
+            calls: counters.calls.read(),
+            datagrams: counters.datagrams.get().map_or([0; 2], |datagrams| [datagrams.sent(), datagrams.received()]),
+        }
+    }
+
+    /// The CPU seconds of each pool of threads; empty on systems without `/proc`.
+    pub(super) fn pool_seconds(&self) -> Vec<(String, f64)> {
+        let Some(process) = machine::Process::current().filter(|_| !self.runtime.is_simulated()) else {
+            return Vec::new();
+        };
+        let (mut now, mut others) = (BTreeMap::<String, f64>::new(), process.cpu_seconds);
+        for (name, seconds) in machine::thread_seconds() {
+            let Some((node, role)) = threads::node_and_role(&name) else { continue };
+            others -= seconds;
+            if node == self.id.0 {
+                *now.entry(role.to_owned()).or_default() += seconds;
+            }
+        }
+        now.insert(SQL_POOL.to_owned(), others);
+        let mut pools = self.running.counters.pools.lock();
+        for (pool, seconds) in now {
+            let greatest = pools.entry(pool).or_default();
+            *greatest = greatest.max(seconds);
+        }
+        pools.clone().into_iter().collect()
+    }
+}
