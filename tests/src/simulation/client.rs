@@ -3,6 +3,7 @@
 //! When the process is killed, the client is told that the connection is gone, which leaves the outcome of a COMMIT
 //! open. When it is paused, the client waits.
 
+use super::ledger::Unit;
 use super::world::World;
 use quorate::node::Node;
 use quorate_bench::target::{Connection, Embedded, LastToken, Param, Row, Statement, Target, TargetError};
@@ -95,6 +96,7 @@ impl Remote {
         let who = [self.at as u64 + 1, 0];
         let trace = self.world.trace();
         trace.event("ask", who, text.as_bytes(), || format!("n{}        client   {text}", who[0]));
+        self.world.network().ledger().work((self.at % self.world.len()) as u64 + 1, Unit::Statement).await;
         let gone = || TargetError::new("08006", "the connection is gone");
         let (reply, answer) = oneshot::channel();
         let answer = match self.asks.send((ask, reply)).await {

@@ -4,6 +4,7 @@
 //! One line per seed, a summary, and exit code 1 with the command that replays the failing seed if a rule was broken.
 
 use crate::seeds::Seeds;
+use crate::simulation::capacity::Demand;
 use crate::simulation::fault::{Fault, Kind};
 use crate::simulation::{Finder, Mutation, Pin, Plan, Report, mutations, run, scale};
 use crate::workload;
@@ -18,6 +19,9 @@ use std::time::Duration;
 
 const USUAL_SEEDS: std::ops::Range<u64> = 1..21;
 
+/// Enough clients to keep the nodes of `--scale` busy.
+const DEMAND: Demand = Demand { clients: 8, lasts: Duration::ZERO, slowdown: 20 };
+
 /// Maximum attempts to shrink a failing plan.
 const MOST_SHRINKS: usize = 60;
 
@@ -29,8 +33,8 @@ struct Arguments {
     /// Workloads, separated by commas, or all.
     #[arg(long, default_value = "all")]
     workload: String,
-    /// Kinds of faults, separated by commas; all, lasting (these, and nodes and replicas that come and go), every
-    /// (those, and lost or damaged data) or none.
+    /// Kinds of faults, separated by commas; all, lasting (these, and nodes and replicas that come and go), grey
+    /// (sick nodes and links, during which the others must commit), every (all of those, and lost or damaged data) or none.
     #[arg(long, default_value = "all")]
     faults: String,
     /// Nodes of the cluster.
@@ -65,9 +69,12 @@ struct Arguments {
     #[arg(long, value_name = "SEEDS", num_args = 0..=1, default_missing_value = "4000")]
     pin: Option<u64>,
     /// Instead of workloads and faults: grow a cluster with this many ranges from three to --nodes nodes, with the
-    /// first seed.
+    /// first seed. Then run clients on all nodes, and print what each node pays for them.
     #[arg(long, value_name = "RANGES")]
     scale: Option<usize>,
+    /// With --scale: the virtual seconds for which the clients run.
+    #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    serve: u64,
     /// Go on after a seed has failed, and shrink none.
     #[arg(long)]
     keep_going: bool,
@@ -114,7 +121,7 @@ pub fn main() -> ExitCode {
     if let Some(ranges) = arguments.scale
         && let Some(plan) = plans.next()
     {
-        return grow(&plan, ranges);
+        return grow(&plan, ranges, Demand { lasts: Duration::from_secs(arguments.serve), ..DEMAND });
     }
     let clock = Runtime::real();
     let began = clock.now();
@@ -178,8 +185,8 @@ fn pin_all(arguments: &Arguments, most: u64) -> ExitCode {
     if failed.into_inner() { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
-fn grow(plan: &Plan, ranges: usize) -> ExitCode {
-    match scale::settle(plan.seed, plan.nodes, ranges, |line| println!("{line}")) {
+fn grow(plan: &Plan, ranges: usize, demand: Demand) -> ExitCode {
+    match scale::settle(plan.seed, plan.nodes, ranges, demand, |line| println!("{line}")) {
         Ok(time) => {
             println!("verdict: at rest after {} virtual seconds", time.as_secs());
             ExitCode::SUCCESS
@@ -216,6 +223,7 @@ fn plans(arguments: &Arguments) -> Result<Plans, String> {
     let kinds: Vec<Kind> = match arguments.faults.as_str() {
         "all" => Kind::ALL.to_vec(),
         "lasting" => Kind::LASTING.to_vec(),
+        "grey" => Kind::GREY.to_vec(),
         "every" => Kind::every(),
         "none" => Vec::new(),
         names => names

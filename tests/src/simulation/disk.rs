@@ -43,8 +43,12 @@ const BACKGROUND_US: std::ops::Range<u64> = 500..50_000;
 pub struct Trouble {
     /// Nothing gets durable before this moment.
     pub stalls_until: Option<Instant>,
-    /// Added to every fsync.
+    /// Added to every fsync, and to all work of the engine.
     pub slow: Duration,
+    /// Added to every fsync, and to nothing else.
+    pub slow_fsync: Duration,
+    /// No fsync returns before this moment. Entries are still applied.
+    pub fsync_hangs_until: Option<Instant>,
     /// The next fsync fails.
     pub fsync_fails: bool,
     /// Writes find no room.
@@ -72,6 +76,8 @@ struct Shared {
     trouble: Trouble,
     failed: bool,
     was_put_back: bool,
+    /// The entries that were appended, and the fsyncs that were asked for.
+    counts: (u64, u64),
 }
 
 /// The content of a disk at one moment.
@@ -109,6 +115,7 @@ impl Disk {
             trouble: Trouble::default(),
             failed: false,
             was_put_back: false,
+            counts: (0, 0),
         };
         Disk { node, shared: Arc::new(Mutex::new(shared)), observer }
     }
@@ -228,9 +235,16 @@ impl Disk {
         } else {
             None
         };
+        shared.counts.0 += batch.groups.iter().map(|group| group.entries.len() as u64).sum::<u64>();
+        shared.counts.1 += u64::from(sync);
         shared.in_flight.push((batch, sync));
         shared.failed |= failure.is_some();
         failure.map_or(Ok(()), Err)
+    }
+
+    /// The numbers of entries and of fsyncs so far.
+    pub(super) fn counts(&self) -> (u64, u64) {
+        self.shared.lock().counts
     }
 
     /// Completes an fsync.
@@ -263,6 +277,13 @@ impl Disk {
         let stall = shared.trouble.stalls_until.map_or(Duration::ZERO, |until| until.saturating_duration_since(now));
         Duration::from_micros(shared.rng.random_range(range)) + shared.trouble.slow + stall
     }
+
+    /// As [`Disk::draw`], for work that ends with an fsync.
+    fn draw_synced(&self, range: std::ops::Range<u64>) -> Duration {
+        let Trouble { slow_fsync, fsync_hangs_until, .. } = self.shared.lock().trouble;
+        let hang = fsync_hangs_until.map_or(Duration::ZERO, |until| until.saturating_duration_since(Instant::now()));
+        self.draw(range) + slow_fsync + hang
+    }
 }
 
 fn refused(what: &str) -> Error {
@@ -276,7 +297,7 @@ struct DiskPace {
 #[async_trait]
 impl Pace for DiskPace {
     async fn appended(&mut self) {
-        tokio::time::sleep(self.disk.draw(FSYNC_US)).await;
+        tokio::time::sleep(self.disk.draw_synced(FSYNC_US)).await;
         self.disk.settle();
     }
 
@@ -285,7 +306,7 @@ impl Pace for DiskPace {
     }
 
     async fn background(&mut self) {
-        tokio::time::sleep(self.disk.draw(BACKGROUND_US)).await;
+        tokio::time::sleep(self.disk.draw_synced(BACKGROUND_US)).await;
     }
 
     async fn apply(&mut self) {

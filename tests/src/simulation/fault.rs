@@ -5,11 +5,12 @@
 
 use super::trip::Side;
 use super::world::World;
-use super::{forgetting, geography, rot, topology};
+use super::{forgetting, geography, grey, rot, topology};
 use quorate_sort::IndirectSort;
 use quorate_storage::store::Event;
 use quorate_storage::{NodeId, Role};
 use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use std::fmt;
 use std::sync::Arc;
@@ -90,6 +91,18 @@ pub enum Kind {
     BitRot,
     /// The nodes are spread over regions, with long, narrow or lossy links between them, for the rest of the run.
     UnevenLinks,
+    /// One link is cut, and stays so.
+    CutLink,
+    /// One direction of one link is cut, and stays so.
+    CutOneWay,
+    /// So many links are cut that no node is reached by all others.
+    CutLinks,
+    /// A node runs for a fifth of the time.
+    StarvedNode,
+    /// Each fsync of a node takes half a second, while its other work goes on.
+    SlowFsync,
+    /// An fsync of a node does not return, while its other work goes on.
+    HungFsync,
 }
 
 impl Kind {
@@ -137,10 +150,14 @@ impl Kind {
     pub const ADDED: [Kind; 6] =
         [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost, Kind::MergeStorm, Kind::BitRot, Kind::UnevenLinks];
 
-    /// [`Kind::LASTING`] and [`Kind::ADDED`].
+    /// The kinds during which a cluster must make progress ([`grey`]). A plan has one of them at most.
+    pub const GREY: [Kind; 6] =
+        [Kind::CutLink, Kind::CutOneWay, Kind::CutLinks, Kind::StarvedNode, Kind::SlowFsync, Kind::HungFsync];
+
+    /// [`Kind::LASTING`], [`Kind::ADDED`] and [`Kind::GREY`].
     #[must_use]
     pub fn every() -> Vec<Kind> {
-        [&Kind::LASTING[..], &Kind::ADDED].concat()
+        [&Kind::LASTING[..], &Kind::ADDED, &Kind::GREY].concat()
     }
 
     /// The kinds without [`Kind::Collect`], for seeds that were found before it existed.
@@ -208,6 +225,12 @@ impl Kind {
             Kind::StateLost => "state-lost",
             Kind::BitRot => "bit-rot",
             Kind::UnevenLinks => "uneven-links",
+            Kind::CutLink => "cut-link",
+            Kind::CutOneWay => "cut-one-way",
+            Kind::CutLinks => "cut-links",
+            Kind::StarvedNode => "starved-node",
+            Kind::SlowFsync => "slow-fsync",
+            Kind::HungFsync => "hung-fsync",
         }
     }
 
@@ -241,6 +264,7 @@ impl fmt::Display for Fault {
 /// Draws a plan of faults of these kinds for a run of about this length.
 #[must_use]
 pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
+    let (grey, kinds): (Vec<Kind>, Vec<Kind>) = kinds.iter().partition(|kind| Kind::GREY.contains(kind));
     let (added, others): (Vec<Kind>, Vec<Kind>) = kinds.iter().partition(|kind| Kind::ADDED.contains(kind));
     let mut faults = draw(seed, &others, length, 1);
     for kind in added {
@@ -254,8 +278,19 @@ pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
         let left_out = if StdRng::seed_from_u64(seed).random() { rot } else { loss };
         faults.retain(|fault| !left_out.contains(&fault.kind));
     }
+    // A grey fault doubles the length of a run, so only every other plan with further kinds gets one.
+    faults.extend(draw_grey(seed, &grey, length, if kinds.is_empty() { 1.0 } else { 0.5 }));
     faults.indirect_sort_by_key(|fault| fault.at);
     faults
+}
+
+/// One fault that outlasts the cluster's grace, for this share of the seeds.
+fn draw_grey(seed: u64, kinds: &[Kind], length: Duration, share: f64) -> Option<Fault> {
+    let mut rng = StdRng::seed_from_u64(seed ^ 0x6772_6579);
+    let kind = *kinds.choose(&mut rng)?;
+    let (at, lasts) = (length.mul_f64(rng.random_range(0.0..0.5)), Duration::from_secs(rng.random_range(30..=60)));
+    let fault = Fault { kind, at, lasts, salt: rng.random() };
+    rng.random_bool(share).then_some(fault)
 }
 
 /// Faults that lie `spacing` times further apart than usual.
@@ -418,6 +453,9 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         Kind::StateLost => forgetting::lose_state(&world, at, fault.lasts).await,
         Kind::BitRot => rot::strike(&world, &mut rng, fault.lasts).await,
         Kind::UnevenLinks => geography::scatter(world.network(), &mut rng),
+        Kind::CutLink | Kind::CutOneWay | Kind::CutLinks | Kind::StarvedNode | Kind::SlowFsync | Kind::HungFsync => {
+            grey::strike(&world, fault).await;
+        }
         // Carried out by the workload, which knows where its tables can be cut.
         Kind::Split | Kind::SplitStorm | Kind::MergeStorm => {}
         // Carried out by the run, which knows the other faults.

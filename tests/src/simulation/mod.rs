@@ -7,11 +7,13 @@
 //!         geography  distance and bandwidth, which no healing ends
 //!       streams    connections that nodes open to each other's SQL port  behind pgclient::Dial
 //!       disk       what a crash leaves, how fsyncs fail               behind storage::{Engine, LogStore}
+//!       ledger   the processors: what work costs, and who waits for it
 //!       trip     steps of the commit protocol on the links, for faults to strike at
 //!       client     SQL sessions inside the nodes' processes
 //!     fault      what goes wrong, planned from the seed (topology: nodes and replicas that come and go)
 //!       forgetting  old copies and lost state, and the supervisor that restarts their node
 //!       merging    ranges that split and merge again while they are used
+//!       grey     links and nodes that fail by halves, and the progress that is owed meanwhile
 //!       rot      blocks that cannot be read
 //!     majority   ranges that a lost disk and a damaged one have stopped: the status says so, and a recovery brings them back
 //!     sleepers   the restart of a sleeping leader; ranges at rest fall asleep
@@ -20,6 +22,7 @@
 //!     witnessed  every transaction                                    behind txn::Observer
 //!     state      every version on the disks in the end
 //!   scale    a world of many nodes and ranges that has to come to rest
+//!     capacity   clients on all its nodes, and what each node pays for them
 //!   command  the program `simulate`
 //! ```
 //! The nodes are the code that ships, from the SQL session to log and engine. Only what stands below the seams is
@@ -27,12 +30,15 @@
 //!
 //! Invariant: two runs of one plan have the same trace hash.
 
+pub mod capacity;
 mod client;
 pub mod command;
 mod disk;
 pub mod fault;
 mod forgetting;
 mod geography;
+pub mod grey;
+mod ledger;
 mod majority;
 mod merging;
 mod mutations;
@@ -54,6 +60,7 @@ mod world;
 pub use client::Nodes;
 pub use disk::{Disk, Trouble};
 pub use geography::Path;
+pub use ledger::Bill;
 pub use mutations::{Finder, Mutation, Pin, mutations};
 pub use network::{Network, Weather};
 pub use observer::{ClusterObserver, MessageObserver};

@@ -9,10 +9,12 @@
 //! of higher priority. A message is in order among those of its priority unless reordering is on.
 //!
 //! The work of a receiver runs as a task of its process: a paused node takes messages when it goes on, a killed one never.
+//! A busy one takes them when its processor is free ([`Ledger`]).
 //!
 //! Invariant: every draw comes from the network's own generator, in the order of sending.
 
 use super::geography::{Path, Wire};
+use super::ledger::{Ledger, Unit};
 use super::observer::MessageObserver;
 use super::trace::Trace;
 use super::trip::{Side, Trips};
@@ -59,6 +61,7 @@ pub struct Network {
 struct Shared {
     trace: Trace,
     message_observer: Arc<MessageObserver>,
+    ledger: Ledger,
     state: Mutex<State>,
 }
 
@@ -122,7 +125,8 @@ impl Network {
             sent: 0,
             trips: Trips::default(),
         };
-        Network { shared: Arc::new(Shared { trace, message_observer, state: Mutex::new(state) }) }
+        let shared = Shared { trace, message_observer, ledger: Ledger::default(), state: Mutex::new(state) };
+        Network { shared: Arc::new(shared) }
     }
 
     /// Connects a node, in place of an earlier life of it.
@@ -156,6 +160,15 @@ impl Network {
         for ends in [(PeerId(one), PeerId(other)), (PeerId(other), PeerId(one))] {
             state.wires.entry(ends).or_default().path = path;
         }
+    }
+
+    /// The round trip of the longest path, beyond that of a local network.
+    pub(super) fn longest_round_trip(&self) -> Duration {
+        self.shared.state.lock().wires.values().map(|wire| wire.path.round_trip).max().unwrap_or_default()
+    }
+
+    pub(super) fn ledger(&self) -> &Ledger {
+        &self.shared.ledger
     }
 
     /// Ends the faults of all links. Their paths stay.
@@ -231,6 +244,18 @@ impl Shared {
         self.state.lock().trips.passes(node, side, request);
     }
 
+    /// Charges the sender of a message, and decides its fate.
+    fn route(&self, from: PeerId, to: PeerId, load: Load) -> Result<Arrival, Loss> {
+        self.ledger.charge(from.0, Unit::Message);
+        self.state.lock().route(from, to, load)
+    }
+
+    /// Waits until a message has come to a node, and the node has time for it.
+    async fn receive(&self, node: PeerId, at: Instant) {
+        until(at).await;
+        self.ledger.work(node.0, Unit::Message).await;
+    }
+
     /// Whether a message in flight may still arrive: the link was not cut meanwhile, and the receiver is the same
     /// process.
     fn arrives(&self, from: PeerId, to: PeerId, life: u64) -> bool {
@@ -262,14 +287,14 @@ impl Link {
         if self.removed.lock().contains(&to) || !self.is_open() {
             return Err(Loss::Unreachable);
         }
-        self.shared.state.lock().route(self.id, to, load)
+        self.shared.route(self.id, to, load)
     }
 
     fn deliver(&self, to: PeerId, message: Message, arrival: &Arrival, at: Instant) {
         let (from, shared, life) = (self.id, self.shared.clone(), arrival.to.life);
         let handler = arrival.to.handler.clone();
         drop(arrival.to.runtime.spawn(async move {
-            until(at).await;
+            shared.receive(to, at).await;
             if shared.arrives(from, to, life) {
                 shared
                     .trace
@@ -292,7 +317,7 @@ impl Link {
         let (handler, caller) = (arrival.to.handler.clone(), self.runtime.clone());
         let callee = arrival.to.runtime.clone();
         drop(arrival.to.runtime.spawn(async move {
-            until(at).await;
+            shared.receive(to, at).await;
             if !shared.arrives(from, to, life) {
                 return;
             }
@@ -303,11 +328,11 @@ impl Link {
             let Some(answer) = answer else { return };
             shared.message_observer.answers(to, &question, &answer);
             shared.passes(to, Side::Answers, &question);
-            let back = shared.state.lock().route(to, from, Load::Call(question.kind, answer.len()));
+            let back = shared.route(to, from, Load::Call(question.kind, answer.len()));
             let Ok(back) = back else { return };
             *excused.lock() = back.excused;
             drop(caller.spawn(async move {
-                until(back.at).await;
+                shared.receive(from, back.at).await;
                 if shared.arrives(to, from, back.to.life) {
                     shared.passes(from, Side::Hears, &question);
                     let kind = question.kind;
@@ -399,9 +424,9 @@ impl Transport for Link {
             let mut received = Received { chunks: receiver, from };
             shared.trace.event("bulk", [from.0, to.0], &[], || format!("n{from} ─► n{to}  bulk     kind {kind:#06x}"));
             let answer = handler.on_bulk(from, kind, header, &mut received).await;
-            let Ok(back) = shared.state.lock().route(to, from, Load::Call(kind, answer.len())) else { return };
+            let Ok(back) = shared.route(to, from, Load::Call(kind, answer.len())) else { return };
             drop(caller.spawn(async move {
-                until(back.at).await;
+                shared.receive(from, back.at).await;
                 if shared.arrives(to, from, back.to.life) {
                     drop(reply.send(answer));
                 }

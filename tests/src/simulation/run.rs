@@ -4,9 +4,11 @@
 //!   form ─► set up ─► clients ┬─► clients end ─► heal ─► rest ─► the workload's own check ─► witness, replicas
 //!                     faults ─┘                           no intent left, all replicas equal
 //! ```
+//! A [grey] fault returns between the healing and the rest, beside further clients.
 
 use super::client::Nodes;
 use super::fault::{self, Fault, Kind};
+use super::grey;
 use super::majority::{self, Wreck};
 use super::sleepers;
 use super::state::State;
@@ -20,6 +22,7 @@ use rand::{RngExt, SeedableRng};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::task::JoinSet;
 
 /// Virtual time that setting up may take, and clients after all faults are over.
 const PATIENCE: Duration = Duration::from_secs(300);
@@ -33,6 +36,8 @@ const LONGEST: Duration = Duration::from_secs(3_600);
 const STORM: usize = 12;
 /// Sessions of one run.
 const CLIENTS: usize = 5;
+/// Further sessions while a grey fault is alone. They are fewer, so that their transactions outlast its grace.
+const LATE_CLIENTS: usize = 2;
 /// Virtual time of a run in which faults begin.
 const FAULTS: Duration = Duration::from_secs(25);
 
@@ -182,12 +187,12 @@ async fn play(
     report: &mut Report,
 ) -> Result<(), String> {
     let clients = Arc::new(Clients::new(plan.steps, plan.think, plan.protocols));
-    let mut playing = tokio::task::JoinSet::new();
-    for at in 0..CLIENTS {
-        let seed = plan.seed.wrapping_mul(31) ^ at as u64;
-        playing.spawn(clients.clone().client(at, seed, target.clone(), workload.clone()));
-    }
-    let (mut faults, mut restarts) = (tokio::task::JoinSet::new(), Vec::new());
+    let start = |numbers: std::ops::Range<usize>| {
+        let seed = |at: usize| plan.seed.wrapping_mul(31) ^ at as u64;
+        JoinSet::from_iter(numbers.map(|at| clients.clone().client(at, seed(at), target.clone(), workload.clone())))
+    };
+    let mut playing = start(0..CLIENTS);
+    let (mut faults, mut restarts) = (JoinSet::new(), Vec::new());
     for fault in &plan.faults {
         *report.faults.entry(fault.kind.name()).or_default() += 1;
         if matches!(fault.kind, Kind::Split | Kind::SplitStorm) {
@@ -218,20 +223,26 @@ async fn play(
     }
     heal(world).await;
     super::forgetting::rejoined(world, REST).await?;
-    for (who, tasks) in [("clients", &mut playing), ("faults", &mut faults)] {
-        let ended = tokio::time::timeout(PATIENCE, join(tasks, &mut report.violations)).await;
-        ended.map_err(|_| format!("{who} still wait {} s after the healing", PATIENCE.as_secs()))?;
+    finish("clients", &mut playing, &mut report.violations).await?;
+    finish("faults", &mut faults, &mut report.violations).await?;
+    if let Some(fault) = plan.faults.iter().find(|fault| Kind::GREY.contains(&fault.kind)) {
+        // Prepared transactions stay undecided until the workload is wound up.
+        rest(world, Attempts::MayBeOpen).await?;
+        clients.resume(plan.steps);
+        let mut playing = start(CLIENTS..CLIENTS + LATE_CLIENTS);
+        report.violations.extend(grey::endure(world, *fault).await);
+        finish("clients", &mut playing, &mut report.violations).await?;
     }
     let ended = tokio::time::timeout(PATIENCE, workload.wind_up(target.as_ref())).await;
     let ended = ended.map_err(|_| "what clients left open waits for ever")?;
     ended.map_err(|error| format!("what clients left open was not ended: {error}"))?;
-    rest(world).await?;
+    rest(world, Attempts::Decided).await?;
     match tokio::time::timeout(PATIENCE, workload.check(target.as_ref())).await {
         Ok(Ok(found)) => report.violations.extend(found),
         Ok(Err(error)) => report.violations.push(format!("the check could not be made: {error}")),
         Err(_) => report.violations.push("the check waits for ever".to_owned()),
     }
-    rest(world).await?;
+    rest(world, Attempts::Decided).await?;
     report.violations.extend(sleepers::all_asleep(world).await.err());
     match State::read(&world.states()) {
         Ok(mut state) => {
@@ -278,10 +289,16 @@ async fn look_back(workload: Arc<dyn workload::Workload>, target: Arc<dyn Target
 }
 
 /// Waits for all tasks. A panic of one is a violation.
-async fn join(tasks: &mut tokio::task::JoinSet<()>, violations: &mut Vec<String>) {
+async fn join(tasks: &mut JoinSet<()>, violations: &mut Vec<String>) {
     while let Some(ended) = tasks.join_next().await {
         violations.extend(ended.err().map(|error| format!("a task of the run panicked: {error}")));
     }
+}
+
+/// Waits for tasks that no fault holds up any more.
+async fn finish(who: &str, tasks: &mut JoinSet<()>, violations: &mut Vec<String>) -> Result<(), String> {
+    let ended = tokio::time::timeout(PATIENCE, join(tasks, violations)).await;
+    ended.map_err(|_| format!("{who} still wait {} s after the healing", PATIENCE.as_secs()))
 }
 
 /// Ends all faults of links and disks, and starts every node.
@@ -302,8 +319,15 @@ async fn heal(world: &Arc<World>) {
     }
 }
 
-/// Waits until nothing is undecided and all replicas are equal.
-async fn rest(world: &Arc<World>) -> Result<(), String> {
+/// The state of the attempts to commit in a cluster at rest.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Attempts {
+    Decided,
+    MayBeOpen,
+}
+
+/// Waits until all replicas are sound and equal.
+async fn rest(world: &Arc<World>, attempts: Attempts) -> Result<(), String> {
     let began = tokio::time::Instant::now();
     let mut why = String::new();
     while began.elapsed() < REST {
@@ -315,7 +339,7 @@ async fn rest(world: &Arc<World>) -> Result<(), String> {
             continue;
         }
         let state = State::read(&world.states()).map_err(|error| error.to_string())?;
-        if !state.undecided().is_empty() {
+        if attempts == Attempts::Decided && !state.undecided().is_empty() {
             why = format!("attempts that nobody ends: {:?}", state.undecided());
             continue;
         }

@@ -1,5 +1,7 @@
 //! Three nodes with many ranges grow to many nodes: the cluster must even out within minutes, and then stand still.
+//! Then it serves clients ([`capacity`]).
 
+use super::capacity::{self, Demand};
 use super::{Plan, World};
 use futures::{StreamExt, TryStreamExt, stream};
 use quorate_storage::Role;
@@ -70,12 +72,18 @@ fn extremes(counts: &[u64]) -> (u64, u64) {
     counts.iter().fold((u64::MAX, 0), |(least, most), count| (least.min(*count), most.max(*count)))
 }
 
-/// Grows a cluster with `ranges` ranges of one row to `nodes` nodes, and reports its progress. Returns the virtual time
-/// from the first join to the last change.
+/// Grows a cluster with `ranges` ranges of one row to `nodes` nodes, meets a demand there, and reports its progress. Returns the
+/// virtual time from the first join to the last change.
 ///
 /// # Errors
 /// The cluster does not come to rest, is uneven then, or has broken a rule on the way.
-pub fn settle(seed: u64, nodes: usize, ranges: usize, report: impl Fn(String)) -> Result<Duration, String> {
+pub fn settle(
+    seed: u64,
+    nodes: usize,
+    ranges: usize,
+    demand: Demand,
+    report: impl Fn(String),
+) -> Result<Duration, String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     runtime.map_err(|error| error.to_string())?.block_on(async {
         let world = World::form(&Plan::of(seed, "counter", FOUNDERS, 0, &[])).await?;
@@ -98,21 +106,17 @@ pub fn settle(seed: u64, nodes: usize, ranges: usize, report: impl Fn(String)) -
             }
         }
         census.judge()?;
-        // A scan of the table would visit the ranges a few at a time, for virtual minutes.
-        let sql = "SELECT count(*) FROM t WHERE a = ANY($1)";
-        let rows = first.db().query_one::<i64>(sql, (Vec::from_iter(0..ranges as i64),)).await;
+        let accounts = capacity::measure(&world, seed, ranges, demand).await;
         let findings = world.observed();
         world.end().await;
-        match rows {
-            Ok(rows) if rows == ranges as i64 && findings.is_empty() => Ok(changed - began),
-            rows => Err(format!("{rows:?} of {ranges} rows; {findings:?}")),
-        }
+        report(accounts?.to_string());
+        if findings.is_empty() { Ok(changed - began) } else { Err(format!("{findings:?}")) }
     })
 }
 
 /// Makes the table, and halves all its ranges round by round: the splits of one range take turns.
 async fn fill(db: &quorate::Database, ranges: usize, report: &impl Fn(String)) -> quorate::Result<()> {
-    db.execute("CREATE TABLE t (a BIGINT PRIMARY KEY)", ()).await?;
+    db.execute("CREATE TABLE t (a BIGINT PRIMARY KEY, b BIGINT NOT NULL DEFAULT 0)", ()).await?;
     db.execute(&format!("INSERT INTO t SELECT n - 1 FROM generate_series(1, {ranges}) AS n"), ()).await?;
     for rows in (0..ranges.next_power_of_two().ilog2()).rev().map(|power| 1 << power) {
         let split = async |key| db.execute(&format!("ALTER TABLE t SPLIT AT VALUES ({key})"), ()).await.map(drop);

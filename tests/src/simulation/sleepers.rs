@@ -53,9 +53,8 @@ pub(super) async fn restart_leader(world: Arc<World>, fault: Fault, plan: Vec<Fa
 /// Whether a fault may delay ticks or pulses at some time between `from` and `until`.
 fn delays(fault: &Fault, from: Duration, until: Duration) -> bool {
     use Kind::{ClockRate, DiskStall, Duplicate, Pause, Reorder, SlowDisk, SlowNode};
-    matches!(fault.kind, ClockRate | DiskStall | Duplicate | Pause | Reorder | SlowDisk | SlowNode)
-        && fault.at < until
-        && from < fault.at + fault.lasts * 3 + WAKING
+    let is_passing = matches!(fault.kind, ClockRate | DiskStall | Duplicate | Pause | Reorder | SlowDisk | SlowNode);
+    (is_passing || Kind::GREY.contains(&fault.kind)) && fault.at < until && from < fault.at + fault.lasts * 3 + WAKING
 }
 
 /// The ranges that sleep in `role` on a working node, with their terms.

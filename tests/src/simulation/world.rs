@@ -14,6 +14,7 @@ use super::Plan;
 use super::disk::Disk;
 use super::fault::Kind;
 use super::forgetting::Machine;
+use super::ledger::Unit;
 use super::network::Network;
 use super::observer::{ClusterObserver, MessageObserver};
 use super::state::State;
@@ -401,6 +402,18 @@ impl World {
     pub fn replace_after(&self, silence: Duration) {
         *self.dead_after.lock() = Some(silence);
         (0..self.len()).filter_map(|at| self.running(at)).for_each(|(node, _)| node.replace_after(silence));
+    }
+
+    /// Charges the node at `at` for its work from now on, and lets it split ranges by that load.
+    pub(super) fn open_account(&self, at: usize, slowdown: u32) {
+        let Some((node, _)) = self.running(at) else { return };
+        let (id, disk, ledger, counted) = (node.id(), self.disk(at), self.network.ledger().clone(), node.clone());
+        let counters = move || {
+            let (entries, fsyncs) = disk.counts();
+            [(Unit::Request, counted.evaluated_requests()), (Unit::Entry, entries), (Unit::Fsync, fsyncs)]
+        };
+        ledger.open(id, slowdown, Box::new(counters));
+        node.watch_load(move || ledger.busy_time(id));
     }
 
     /// Gives the store of the node at `at` an event, if it has not died.

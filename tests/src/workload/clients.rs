@@ -67,6 +67,11 @@ impl Clients {
         self.left.store(0, Ordering::Relaxed);
     }
 
+    /// Further clients will try `steps` transactions, on the same clock.
+    pub fn resume(&self, steps: u64) {
+        self.left.store(steps, Ordering::Relaxed);
+    }
+
     /// How many transactions have ended in this way.
     #[must_use]
     pub fn ended(&self, outcome: Outcome) -> u64 {

@@ -3,12 +3,14 @@
 //! More seeds: `cargo build --release --workspace --bin simulate`, then `target/release/simulate --help`.
 
 mod drain;
+mod grey;
 mod planted;
 mod undecided;
 mod upgrade;
 
 use quorate::{Database, Error, Result, Transaction};
 use quorate_storage::version::{NEWEST, OLDEST};
+use quorate_tests::simulation::capacity::{self, Demand};
 use quorate_tests::simulation::fault::Kind;
 use quorate_tests::simulation::{Plan, Report, World, run, scale};
 use quorate_tests::workload;
@@ -620,6 +622,22 @@ fn a_cluster_grows_splits_balances_and_drains() {
 
 #[test]
 fn many_ranges_spread_over_new_nodes_and_stay() {
-    let time = scale::settle(1, 8, 200, drop).unwrap();
+    let demand = Demand { clients: 2, lasts: Duration::from_millis(200), slowdown: 20 };
+    let time = scale::settle(1, 8, 200, demand, drop).unwrap();
     assert!(time < Duration::from_secs(60), "{time:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_the_ledger_keeps_busy_splits_its_range() {
+    let world = World::form(&Plan::of(1, "counter", 5, 0, &[])).await.unwrap();
+    let db = world.running(0).unwrap().0.db();
+    db.batch("CREATE TABLE t (a BIGINT PRIMARY KEY, b BIGINT)").await.unwrap();
+    db.batch("INSERT INTO t SELECT generate_series(0, 999), 0").await.unwrap();
+    let ranges = async || db.query_one::<i64>("SELECT count(*) FROM quorate.ranges", ()).await.unwrap();
+    let (before, demand) = (ranges().await, Demand { clients: 2, lasts: Duration::from_secs(22), slowdown: 50 });
+    let accounts = capacity::measure(&world, 1, 1_000, demand).await.unwrap();
+    let busiest = accounts.bills.iter().map(|bill| bill.cost() * demand.slowdown).max().unwrap();
+    assert!((0.7..1.05).contains(&busiest.div_duration_f64(demand.lasts)), "the clients wait for it:\n{accounts}");
+    assert!(ranges().await > before, "\n{accounts}");
+    world.end().await;
 }

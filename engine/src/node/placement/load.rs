@@ -19,8 +19,8 @@ use quorate_net::runtime::Instant;
 use quorate_storage::{FIRST_USER_RANGE, Feature, RangeId, ReplicaRole, codec};
 use quorate_txn::footprint::Sample;
 use std::collections::BTreeMap;
-use std::sync::Weak;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 const WINDOW: Duration = Duration::from_secs(5);
@@ -43,13 +43,18 @@ struct Watch {
 /// Watches the node's load until it ends. Does nothing where the system does not tell it.
 pub(crate) async fn run(node: Weak<Inner>) {
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get) as f64;
+    watch(node, move || Some(machine::Process::current()?.cpu_seconds / processors)).await;
+}
+
+/// Watches the load for as long as `busy_seconds` tells it: the CPU time so far, for each processor.
+async fn watch(node: Weak<Inner>, busy_seconds: impl Fn() -> Option<f64>) {
     let (mut watch, mut before) = (Watch::default(), None);
     while let Some(inner) = node.upgrade() {
-        let Some(now) = machine::Process::current().map(|process| (process.cpu_seconds, inner.runtime.now())) else {
+        let Some(now) = busy_seconds().map(|seconds| (seconds, inner.runtime.now())) else {
             return;
         };
         if let Some((used, at)) = before.replace(now) {
-            let busy = 100.0 * (now.0 - used) / (now.1 - at).as_secs_f64() / processors;
+            let busy = 100.0 * (now.0 - used) / (now.1 - at).as_secs_f64();
             inner.sizes.busy.store(busy as u8, Relaxed);
             inner.split_hot(&mut watch).await;
         }
@@ -58,6 +63,11 @@ pub(crate) async fn run(node: Weak<Inner>) {
 }
 
 impl Inner {
+    /// Takes the load from `busy_time` instead of the process's CPU time, as a simulated node must.
+    pub(in crate::node) fn watch_load(self: &Arc<Self>, busy_time: impl Fn() -> Option<Duration> + Send + 'static) {
+        self.running.tasks.spawn(watch(Arc::downgrade(self), move || Some(busy_time()?.as_secs_f64())));
+    }
+
     /// The percentage of its processors that this node's process has used in the last window.
     pub(in crate::node) fn busy(&self) -> u8 {
         self.sizes.busy.load(Relaxed)

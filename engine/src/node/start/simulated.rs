@@ -23,6 +23,7 @@ use quorate_storage::{Engine, LogStore, NodeId};
 use quorate_txn::transaction::Observer;
 use rand::Rng;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The stream of random numbers that seeds the faults of spilling.
 const SPILL_FAULTS: u64 = 0x0073_7069_6c6c;
@@ -123,6 +124,19 @@ impl Node {
     #[doc(hidden)]
     pub fn look_for_jobs(&self) {
         self.gateway.jobs.wake.notify_one();
+    }
+
+    /// Makes the node split ranges by load, for as long as `busy_time` tells how long its processor has worked.
+    #[doc(hidden)]
+    pub fn watch_load(&self, busy_time: impl Fn() -> Option<Duration> + Send + 'static) {
+        self.inner.watch_load(busy_time);
+    }
+
+    /// The number of requests that the node has evaluated as a leader.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn evaluated_requests(&self) -> u64 {
+        self.inner.running.participants.requests()
     }
 
     /// Makes one more node a member of the cluster, without a certificate: for simulated nodes.

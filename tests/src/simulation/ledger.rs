@@ -1,0 +1,134 @@
+//! The processors of the simulated nodes. Virtual time passes only while tasks wait, so work is free unless it is charged here.
+//!
+//! ```text
+//!   statement, message        charged as they happen ─┐                      ┌─► deliveries and statements wait for it
+//!                                                     ├─► the node's backlog ┤
+//!   request, entry, fsync     read from counters ─────┘                      └─► the busy time, by which it splits for load
+//! ```
+//! Each node has one processor. A busy node takes its messages late and several at a time, so it batches as a real one does.
+//!
+//! Invariant: a node without an account waits for nothing, so the ledger changes no other run.
+
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep_until};
+
+/// The resolution of virtual time. A shorter backlog is done within the present tick.
+const TICK: Duration = Duration::from_millis(1);
+
+/// A unit of work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Unit {
+    /// A statement, at its gateway.
+    Statement,
+    /// A request that a leader evaluates.
+    Request,
+    /// A message, call or answer, at its sender and again at its receiver.
+    Message,
+    /// A Raft entry, on each replica.
+    Entry,
+    Fsync,
+}
+
+impl Unit {
+    pub(super) const ALL: [Unit; 5] = [Unit::Statement, Unit::Request, Unit::Message, Unit::Entry, Unit::Fsync];
+
+    /// The CPU time of a unit. The prices are estimates that divide the cost of a point read, here and through another node, and that
+    /// of an update.
+    fn price(self) -> Duration {
+        Duration::from_micros(match self {
+            Unit::Statement => 35,
+            Unit::Request => 12,
+            Unit::Message => 17,
+            Unit::Entry => 100,
+            Unit::Fsync => 50,
+        })
+    }
+}
+
+/// Reads the totals of the units that a node or its disk counts.
+pub(super) type Counters = Box<dyn Fn() -> [(Unit, u64); 3] + Send>;
+
+/// The units that a node was charged, in the order of [`Unit::ALL`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Bill(pub [u64; 5]);
+
+impl Bill {
+    /// The CPU time of this work on a real node.
+    #[must_use]
+    pub fn cost(&self) -> Duration {
+        Unit::ALL.iter().zip(self.0).map(|(unit, count)| unit.price().mul_f64(count as f64)).sum()
+    }
+}
+
+struct Account {
+    bill: Bill,
+    /// How many times slower the processor is than a real one.
+    slowdown: u32,
+    /// The moment at which the processor has done all that was charged.
+    idle_at: Instant,
+    counters: Counters,
+    /// The last reading of the counters.
+    read: [(Unit, u64); 3],
+}
+
+impl Account {
+    fn charge(&mut self, unit: Unit, count: u64) {
+        self.bill.0[unit as usize] += count;
+        self.idle_at = self.idle_at.max(Instant::now()) + (unit.price() * self.slowdown).mul_f64(count as f64);
+    }
+
+    fn read_counters(&mut self) {
+        let now = (self.counters)();
+        for ((unit, total), (_, before)) in now.into_iter().zip(std::mem::replace(&mut self.read, now)) {
+            self.charge(unit, total - before);
+        }
+    }
+}
+
+/// The accounts of the nodes. Clones are handles on the same ones.
+#[derive(Clone, Default)]
+pub(super) struct Ledger(Arc<Mutex<BTreeMap<u64, Account>>>);
+
+impl Ledger {
+    /// Charges a node from now on. A processor that is `slowdown` times slower than a real one is busy with that much less work,
+    /// which makes the simulation that much cheaper.
+    pub(super) fn open(&self, node: u64, slowdown: u32, counters: Counters) {
+        let account = Account { bill: Bill::default(), slowdown, idle_at: Instant::now(), read: counters(), counters };
+        self.0.lock().insert(node, account);
+    }
+
+    /// Ends the charges of a node, and returns their sum.
+    pub(super) fn close(&self, node: u64) -> Bill {
+        let Some(mut account) = self.0.lock().remove(&node) else { return Bill::default() };
+        account.read_counters();
+        account.bill
+    }
+
+    /// Charges a node for one unit. Returns the moment at which it is done, if that is after the present tick.
+    pub(super) fn charge(&self, node: u64, unit: Unit) -> Option<Instant> {
+        let mut accounts = self.0.lock();
+        let account = accounts.get_mut(&node)?;
+        account.read_counters();
+        account.charge(unit, 1);
+        account.idle_at.checked_sub(TICK).filter(|done| *done >= Instant::now())
+    }
+
+    /// Charges a node for one unit, and waits until its processor has got to it.
+    pub(super) async fn work(&self, node: u64, unit: Unit) {
+        if let Some(done) = self.charge(node, unit) {
+            sleep_until(done).await;
+        }
+    }
+
+    /// The time for which the processor of a node has been busy, without its backlog; `None` if the node has no account.
+    pub(super) fn busy_time(&self, node: u64) -> Option<Duration> {
+        let mut accounts = self.0.lock();
+        let account = accounts.get_mut(&node)?;
+        account.read_counters();
+        let backlog = account.idle_at.saturating_duration_since(Instant::now());
+        Some((account.bill.cost() * account.slowdown).saturating_sub(backlog))
+    }
+}
