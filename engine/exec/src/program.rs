@@ -128,7 +128,7 @@ pub enum Step {
     },
     Window(Window),
     Sort(Vec<SortKey>, Option<Expr>),
-    /// Row locks, with the layout of each leaf of each mark.
+    /// Row locks, with the layout of each leaf of each mark. Inputs are the rows, and the subqueries of the recheck.
     LockRows(Arc<LockRows>, Vec<Vec<ScanLayout>>),
     /// LIMIT and OFFSET, and the order of WITH TIES.
     Limit(Option<Expr>, Option<Expr>, Vec<SortKey>),
@@ -247,13 +247,8 @@ impl Program {
 
     /// Whether it locks rows only when they are asked for, and goes on past those that others have changed by then.
     pub fn locks_lazily(&self) -> bool {
-        self.locks_only_by(LockRows::never_restarts)
-    }
-
-    /// Whether it locks rows, and does so only in operators that pass a test.
-    pub(crate) fn locks_only_by(&self, test: fn(&LockRows) -> bool) -> bool {
         let init = self.init.iter().map(|(_, tree)| tree);
-        self.lock().is_some() && self.source.iter().chain(&self.ctes).chain(init).all(|tree| tree.locks_only_by(test))
+        self.lock().is_some() && self.source.iter().chain(&self.ctes).chain(init).all(|tree| tree.rechecks())
     }
 }
 
@@ -269,8 +264,11 @@ impl Tree {
     /// Makes a tree of a node and all below it.
     pub fn new(node: &Node) -> Result<Arc<Tree>> {
         meter::keep(size_of::<Tree>() + size_of_val(node.types.as_slice()));
-        let mut inputs = Vec::new();
-        for input in node.inputs() {
+        let (mut inputs, mut below) = (Vec::new(), node.inputs());
+        if let NodeKind::LockRows { locking, .. } = &node.kind {
+            below.extend(locking.recheck.iter().flat_map(|recheck| &recheck.subqueries));
+        }
+        for input in below {
             inputs.push(stack::descend(|| Tree::new(input))?);
         }
         let (step, origin) = (step(&node.kind)?, actual::origin(node));
@@ -305,13 +303,14 @@ impl Tree {
         });
     }
 
-    fn locks_only_by(&self, test: fn(&LockRows) -> bool) -> bool {
+    /// Whether all its locks recheck the rows that have changed.
+    fn rechecks(&self) -> bool {
         let own = match &self.step {
             Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.is_none(),
-            Step::LockRows(locking, _) => test(locking),
+            Step::LockRows(locking, _) => locking.recheck.is_some(),
             _ => true,
         };
-        own && self.inputs.iter().all(|input| stack::deeper(|| input.locks_only_by(test)))
+        own && self.inputs.iter().all(|input| stack::deeper(|| input.rechecks()))
     }
 
     fn lock(&self) -> Option<LockMode> {

@@ -128,16 +128,82 @@ fn a_cursor_with_a_volatile_routine_rechecks_its_rows() {
     }
 }
 
+/// Asserts the rows after the first that each kind of cursor gives, if another transaction commits `change` before they are fetched.
+fn assert_rest(query: &str, change: &str, rest: &[i64]) {
+    for open in openings(query) {
+        scene("", async |_, mut one, mut other| {
+            one.run(&format!("{SETUP}; CREATE TABLE kind (n, code) AS VALUES (0, 7), (2, 8), (2, 9)")).await;
+            one.run(&format!("{READ_COMMITTED}; {open}; FETCH 1 c")).await;
+            assert_eq!(locked_rows(&mut other).await, 1, "{open}");
+            other.run(change).await;
+            assert_eq!(fetch(&mut one, "ALL").await, rest, "{open}; {change}");
+            assert_eq!(one.code("COMMIT").await, "");
+        });
+    }
+}
+
 #[test]
-fn a_loop_that_cannot_recheck_a_row_starts_its_statement_again() {
+fn a_recheck_runs_subqueries_at_the_snapshot_of_the_cursor() {
+    let change = "UPDATE t SET n = id - 1 WHERE id IN (2, 3); DELETE FROM kind";
+    for (condition, rest) in [
+        ("(SELECT count(*) FROM kind k WHERE k.n = t.n) > 0", &[32, 40][..]),
+        ("n + 1 NOT IN (SELECT n FROM kind)", &[32, 40]),
+        ("n < (SELECT max(n) FROM kind)", &[21, 40]),
+        // For the next two, PostgreSQL asks only the row of `kind` that it has joined before, and gives [40] and [21, 32, 40].
+        ("EXISTS (SELECT FROM kind k WHERE k.n = t.n)", &[32, 40]),
+        ("NOT EXISTS (SELECT FROM kind k WHERE k.n = t.n + 1)", &[32, 40]),
+    ] {
+        assert_rest(
+            &format!("SELECT id * 10 + n FROM t WHERE id < 5 AND {condition} ORDER BY id FOR UPDATE"),
+            change,
+            rest,
+        );
+    }
+}
+
+#[test]
+fn a_rechecked_row_keeps_or_loses_its_partner_and_gets_no_other() {
+    for (partner, rest) in [
+        ("LEFT JOIN kind k ON k.n = t.n", &[200, 307][..]),
+        ("LEFT JOIN LATERAL (SELECT code + t.n AS code FROM kind WHERE n = 0 AND t.n < 2) k ON true", &[200, 307]),
+        ("LEFT JOIN LATERAL (SELECT coalesce(code, 0) + t.n AS code FROM kind WHERE n = 0) k ON true", &[209, 307]),
+        (", LATERAL (SELECT code FROM kind WHERE n = t.n) k", &[307]),
+        (", LATERAL (SELECT max(code) AS code FROM kind WHERE n = t.n) k", &[207, 307]),
+    ] {
+        let query =
+            format!("SELECT id * 100 + coalesce(code, 0) FROM t {partner} WHERE id < 4 ORDER BY id FOR UPDATE OF t");
+        assert_rest(&query, "UPDATE t SET n = 2 WHERE id = 2", rest);
+    }
+}
+
+#[test]
+fn a_cursor_follows_a_row_to_its_new_key() {
+    let query = |policy| format!("SELECT id FROM t WHERE id < 5 OR id > 200 ORDER BY id FOR UPDATE {policy}");
+    for policy in ["", "SKIP LOCKED"] {
+        assert_rest(&query(policy), "UPDATE t SET id = 300 WHERE id = 3", &[2, 300, 4]);
+    }
+    let moved = |from, to| format!("UPDATE t SET id = {to} WHERE id = {from}");
+    for (change, rest) in [
+        (moved(3, 150), &[2, 4][..]),
+        ([moved(3, 150), moved(150, 300), "COMMIT".into(), moved(300, 400)].join(";"), &[2, 400, 4]),
+        ([moved(2, 150), moved(3, 2), moved(150, 3)].join(";"), &[3, 2, 4]),
+        (["DELETE FROM t WHERE id = 2".into(), moved(3, 2), moved(4, 3)].join(";"), &[2, 3]),
+        ([moved(3, 300), "DELETE FROM t WHERE id = 300; INSERT INTO t VALUES (3, 0)".into()].join(";"), &[2, 4]),
+        ("DELETE FROM t WHERE id = 3; COMMIT; INSERT INTO t VALUES (3, 0)".into(), &[2, 4]),
+        (format!("BEGIN; SAVEPOINT s; {}; ROLLBACK TO s; {}; COMMIT", moved(3, 300), moved(2, 400)), &[400, 3, 4]),
+    ] {
+        assert_rest(&query(""), &change, rest);
+    }
+}
+
+#[test]
+fn a_row_that_has_moved_to_another_partition_fails_its_fetch() {
     scene("", async |_, mut one, mut other| {
-        one.run(&format!("{SETUP}; CREATE TABLE seen (id int); CREATE TABLE kind AS SELECT 0 AS n")).await;
-        let rows = "SELECT id FROM t WHERE id < 4 AND n IN (TABLE kind) ORDER BY id FOR UPDATE";
-        let body = format!("DECLARE c CURSOR FOR {rows}; BEGIN FOR r IN c LOOP INSERT INTO seen VALUES (r.id)");
-        one.run(READ_COMMITTED).await;
-        let held = ["UPDATE t SET n = 1 WHERE id = 2", "SELECT 1"];
-        assert_eq!(beside(&mut one, &format!("DO $$ {body}; END LOOP; END $$"), &mut other, held).await, ["", ""]);
-        assert_eq!(one.number("SELECT string_agg(id::text, '' ORDER BY id) FROM seen").await, 13);
+        one.run("CREATE TABLE p (id int, n int) PARTITION BY LIST (n); CREATE TABLE p0 PARTITION OF p DEFAULT").await;
+        one.run("CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); INSERT INTO p VALUES (1, 0)").await;
+        one.run(&format!("{READ_COMMITTED}; DECLARE c CURSOR FOR SELECT id FROM p FOR UPDATE")).await;
+        other.run("UPDATE p SET n = 1").await;
+        assert_eq!(one.code("FETCH 1 c").await, "40001");
     });
 }
 

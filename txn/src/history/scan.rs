@@ -63,6 +63,7 @@ pub struct ChangeScan {
     upto: TxnId,
     old_values: bool,
     has_records: bool,
+    has_notes: bool,
     /// Set once `upto` is known to be handed out.
     meta: Option<TxnMeta>,
     /// In the order of the keys.
@@ -81,13 +82,20 @@ impl ChangeScan {
         let Interval { spans, after, upto, old_values } = interval;
         let spans = sorted(spans);
         let parts = (after < upto && !spans.is_empty()).then_some(Part::Unread(spans, upto));
-        ChangeScan { after, upto, old_values, has_records: false, meta: None, parts: parts.into_iter().collect() }
+        let parts = parts.into_iter().collect();
+        ChangeScan { after, upto, old_values, has_records: false, has_notes: false, meta: None, parts }
     }
 
     /// Whether the pieces of records are among the changes; see [`KeyChange::entries`].
     #[must_use]
     pub fn with_records(self, has_records: bool) -> ChangeScan {
         ChangeScan { has_records, ..self }
+    }
+
+    /// Makes the notes beside keys a part of the changes; see [`KeyChange::notes`].
+    #[must_use]
+    pub fn with_notes(self) -> ChangeScan {
+        ChangeScan { has_notes: true, ..self }
     }
 
     /// Leaves out the versions above `upto` from the further pages.
@@ -117,7 +125,10 @@ impl ChangeScan {
                 Some(Part::Unread(..)) => self.fetch(client).await?,
                 Some(Part::Read(versions)) => {
                     let mut page = take_page(client, versions, self.after).await?;
-                    page.retain(|change| self.has_records || change.entries().is_none());
+                    page.retain(|change| match change.notes() {
+                        Some(_) => self.has_notes,
+                        None => self.has_records || change.entries().is_none(),
+                    });
                     if versions.is_empty() {
                         self.parts.pop_front();
                     }
@@ -180,6 +191,11 @@ impl KeyChange {
     /// The joined [entries](crate::transaction::RecordEntry), if this is a piece of its transaction's record.
     pub fn entries(&self) -> Option<&[u8]> {
         self.value.as_deref()?.strip_prefix(piece::MARK)
+    }
+
+    /// The key that a piece lies beside, and its joined [notes](crate::Transaction::note), if it holds notes.
+    pub fn notes(&self) -> Option<(&[u8], &[u8])> {
+        self.entries().filter(|_| piece::holds_notes(&self.key)).map(|notes| (piece::neighbour(&self.key), notes))
     }
 
     /// Approximate bytes in memory.

@@ -19,6 +19,9 @@ const TAG: &[u8] = b"\xffpiece";
 /// The bytes by which its key is longer than the key that it lies beside.
 pub const SUFFIX_BYTES: usize = size_of::<u32>() + TAG.len();
 
+/// The number of the first piece with the [notes](crate::Transaction::note) of a key. Those of a record have lower ones.
+pub const FIRST_NOTE: u32 = 1 << 31;
+
 /// The key of a piece beside `neighbour`.
 pub fn key(neighbour: &[u8], number: u32) -> Vec<u8> {
     [neighbour, &number.to_be_bytes(), TAG].concat()
@@ -32,6 +35,11 @@ pub fn has_key_form(key: &[u8]) -> bool {
 /// The key that a piece lies beside; any other key as it is. A split at the key of a piece would part it from its neighbour.
 pub fn neighbour(key: &[u8]) -> &[u8] {
     if has_key_form(key) { &key[..key.len() - SUFFIX_BYTES] } else { key }
+}
+
+/// Whether the piece with this key holds notes.
+pub fn holds_notes(key: &[u8]) -> bool {
+    key[neighbour(key).len()..].first_chunk().is_some_and(|number| u32::from_be_bytes(*number) >= FIRST_NOTE)
 }
 
 /// Whether a written value is a piece.

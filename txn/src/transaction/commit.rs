@@ -66,7 +66,7 @@ impl Transaction {
     pub async fn commit(&mut self) -> Result<Committed> {
         self.check_open()?;
         self.make_room().await?;
-        if self.has_record() {
+        if self.has_pieces() {
             self.seal_record().await?;
         }
         let recorder = self.has_writes().then(|| Recorder::new(self.client.router().runtime()));

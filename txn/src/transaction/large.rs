@@ -98,7 +98,7 @@ impl Transaction {
     /// Whether the write of `key` needs no other checks than a reservation and its row get.
     pub(super) fn may_reserve(&self, key: &[u8]) -> bool {
         self.large_writes
-            && !(self.has_record() && piece::has_key_form(key))
+            && !(self.has_pieces() && piece::has_key_form(key))
             && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key)
             && self.base_for_lock(key).is_none()
     }

@@ -6,6 +6,8 @@
 //! ```
 //! So entries are undone, counted and spilled as writes are, and a commit gains one key for each subject, unless its record is long.
 //! [`crate::mvcc::piece`] has the stored form. The map does not know what an entry says.
+//!
+//! A *note* is an entry that is found by its key. It is no part of the record, and only the notes of one key share a piece.
 
 use super::handle::Transaction;
 use super::overlay::WriteRef;
@@ -18,6 +20,8 @@ use quorate_storage::mutation::planted;
 
 /// The first bytes of the keys of entries.
 const ENTRIES: [u8; 2] = [END_PREFIX, 0];
+/// The subject of notes.
+const NOTES: u32 = u32::MAX;
 /// Maximum bytes of a piece, unless it has a single entry.
 pub(super) const PIECE_BYTES: usize = 128 << 10;
 
@@ -56,8 +60,19 @@ impl RecordEntry<'_> {
 impl Transaction {
     /// Adds an entry to the record. It counts as a write. Needs [`Feature::OperationRecords`](quorate_storage::Feature).
     pub fn record(&mut self, entry: RecordEntry<'_>) {
+        self.add_entry(&[], entry);
+    }
+
+    /// Leaves a note beside `key`, for [readers of changes](crate::history::ChangeScan::with_notes). It counts as a write. No key with
+    /// notes may be a prefix of another. Needs [`Feature::LockRules`](quorate_storage::Feature).
+    pub fn note(&mut self, key: &[u8], bytes: &[u8]) {
+        self.add_entry(key, RecordEntry { subject: NOTES, neighbour: key, bytes, is_evident: false });
+    }
+
+    /// Buffers an entry behind the earlier ones of its subject and `group`.
+    fn add_entry(&mut self, group: &[u8], entry: RecordEntry<'_>) {
         let RecordEntry { subject, neighbour, bytes, is_evident } = entry;
-        let key = [&ENTRIES[..], &subject.to_be_bytes(), &self.overlay.mark().to_be_bytes()].concat();
+        let key = [&ENTRIES[..], &subject.to_be_bytes(), group, &self.overlay.mark().to_be_bytes()].concat();
         let value = [&[u8::from(is_evident)][..], &(neighbour.len() as u32).to_be_bytes(), neighbour, bytes].concat();
         self.put_any(key, value);
         self.begin_recording(subject);
@@ -79,7 +94,20 @@ impl Transaction {
     /// Whether the record has any subject.
     #[inline]
     pub fn has_record(&self) -> bool {
+        self.subjects.first().is_some_and(|first| *first != NOTES)
+    }
+
+    /// Whether it may have a record or notes.
+    pub(super) fn has_pieces(&self) -> bool {
         !self.subjects.is_empty()
+    }
+
+    /// Whether the transaction's last write of `key` is a deletion.
+    ///
+    /// # Errors
+    /// Spilled writes cannot be read from disk.
+    pub fn has_deleted(&self, key: &[u8]) -> Result<bool> {
+        Ok(matches!(self.overlay.get(key)?, Some(None)))
     }
 
     /// The value that the transaction itself has last given to `key`, with only those large values that it has written.
@@ -107,40 +135,59 @@ impl Transaction {
     }
 
     async fn write_pieces(&mut self) -> Result<()> {
-        let (mut rest, mut last) = (Span::prefix(&ENTRIES), None);
-        while let Some(Piece { subject, neighbour, value }) = self.join_entries(&mut rest)? {
-            // Numbers begin anew, so that the commits of one row share a key and leave one tombstone.
-            let number = last.filter(|(before, _)| *before == subject).map_or(0, |(_, number)| number + 1);
-            self.put_any(piece::key(&neighbour, number), value);
-            last = Some((subject, number));
-            self.make_room().await?;
-            if number > 0 {
+        let (mut rest, mut last) = (Span::prefix(&ENTRIES), None::<(Series, u32)>);
+        while rest.start < rest.end {
+            for (series, value) in self.join_entries(&mut rest)? {
+                // Numbers begin anew, so that the commits of one row share a key and leave one tombstone.
+                let number = match last {
+                    Some((before, number)) if before.goes_on(series.subject, &series.neighbour) => number + 1,
+                    _ if series.subject == NOTES => piece::FIRST_NOTE,
+                    _ => 0,
+                };
+                self.put_any(piece::key(&series.neighbour, number), value);
+                last = Some((series, number));
+                self.make_room().await?;
+            }
+            if rest.start < rest.end {
                 tokio::task::yield_now().await;
             }
         }
         Ok(())
     }
 
-    /// Joins the first entries of `rest`, and moves it behind them.
-    fn join_entries(&self, rest: &mut Span) -> Result<Option<Piece>> {
-        let (mut entries, mut joined) = (self.overlay.iter(rest, false), None);
+    /// Joins the first entries of `rest` to the values of some pieces, and moves it behind them.
+    fn join_entries(&self, rest: &mut Span) -> Result<Vec<(Series, Vec<u8>)>> {
+        let (mut entries, mut pieces, mut size) = (self.overlay.iter(rest, false), Vec::<(Series, Vec<u8>)>::new(), 0);
         while let Some(write) = entries.advance()? {
             let RecordEntry { subject, neighbour, bytes, .. } = RecordEntry::of(write)?;
-            let is_full = |piece: &Piece| piece.subject != subject || piece.value.len() + bytes.len() > PIECE_BYTES;
-            if joined.as_ref().is_some_and(is_full) {
-                rest.start = write.key.to_vec();
-                return Ok(joined);
+            match pieces.last_mut() {
+                Some((series, value))
+                    if series.goes_on(subject, neighbour) && value.len() + bytes.len() <= PIECE_BYTES =>
+                {
+                    value.extend_from_slice(bytes);
+                }
+                Some(_) if size + bytes.len() > PIECE_BYTES => {
+                    rest.start = write.key.to_vec();
+                    return Ok(pieces);
+                }
+                _ => pieces.push((Series { subject, neighbour: neighbour.to_vec() }, [piece::MARK, bytes].concat())),
             }
-            let begin = || Piece { subject, neighbour: neighbour.to_vec(), value: piece::MARK.to_vec() };
-            joined.get_or_insert_with(begin).value.extend_from_slice(bytes);
+            size += bytes.len();
         }
         rest.start.clone_from(&rest.end);
-        Ok(joined)
+        Ok(pieces)
     }
 }
 
-struct Piece {
+/// The pieces that are numbered together: those of a subject, or the notes of a key.
+struct Series {
     subject: u32,
+    /// The key beside which the present piece lies.
     neighbour: Vec<u8>,
-    value: Vec<u8>,
+}
+
+impl Series {
+    fn goes_on(&self, subject: u32, neighbour: &[u8]) -> bool {
+        self.subject == subject && (subject != NOTES || self.neighbour == neighbour)
+    }
 }

@@ -10,7 +10,7 @@
 use super::large_values::WideRows;
 use super::layout::{Pair, spare_pair};
 use super::unique::{MANY, are_free, is_taken, locks_new_keys, read_new_keys, waits};
-use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, partition, presence, violation};
+use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, key_changes, partition, presence, violation};
 use crate::catalog::enter_partition;
 use crate::change::Change;
 use crate::eval::{Context, Env};
@@ -18,6 +18,7 @@ use crate::keys::UniqueKey;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::WriteRules;
 use quorate_planner::plan::partition::Leaf;
+use quorate_storage::Feature;
 use quorate_txn::{LockMode, LockWait, Reliance, Transaction, WriteBatch};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt, row};
@@ -98,6 +99,10 @@ impl Store<'_> {
                     layout.compute(context.env, &rules.indexes, old)?;
                 }
             }
+        }
+        let moves = |it: &Change| matches!(it, Change::Update { old, new } if !layout.has_same_keys(None, old, new));
+        if changes.iter().any(moves) && context.client.version().has(Feature::LockRules) {
+            boxed(|| key_changes::note_moves(context.txn, layout, changes)).await?;
         }
         let claims = self.remove_old(context.txn, changes).await?;
         if !rules.foreign_keys.is_empty() && context.client.is_spread() {

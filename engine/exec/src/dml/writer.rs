@@ -17,13 +17,14 @@ use super::events::Half;
 use super::large_values::refusal;
 use super::partition::{self, Routed};
 use super::store::Store;
-use super::{Row, TableLayout, cascade, record, trigger};
+use super::{Row, TableLayout, cascade, key_changes, record, trigger};
 use crate::change::Change;
 use crate::eval::{Context, Env};
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::trigger::Events;
 use quorate_planner::plan::security::PolicyEvent;
 use quorate_planner::plan::{ForeignKeyAction, WriteRules};
+use quorate_storage::Feature;
 use quorate_txn::Snapshot;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
@@ -261,6 +262,11 @@ impl<'r> TableWriter<'r> {
                 let number = |(origin, half): &(usize, Half)| 2 * *origin as u64 + u64::from(*half == Half::Arrives);
                 let numbers = Vec::from_iter(origins.iter().map(number));
                 boxed(|| record::batch(context, store, time, &changes, &numbers)).await?;
+            }
+            for (change, (_, half)) in changes.iter().zip(&origins) {
+                if *half == Half::Leaves && context.client.version().has(Feature::LockRules) {
+                    key_changes::note_leaving(context.txn, &store.layout.primary.row_key(change.row())).await?;
+                }
             }
             if let Err(error) = store.write(context, &mut changes, &mut blamed).await {
                 self.place = origins[blamed].0;

@@ -194,11 +194,6 @@ impl Env {
         self.row_by_row && self.nesting.calls.may_write()
     }
 
-    /// Whether the caller of the query may have acted on some of its rows, so that it cannot start again.
-    pub(crate) fn is_suspended(&self) -> bool {
-        self.asked_rows.is_some() || self.nesting.retries_steps
-    }
-
     /// Passes control to an `Env` inside this one, or takes it back.
     pub(crate) fn exchange(&mut self, inner: &mut Env) {
         std::mem::swap(self.effects.get_mut(), inner.effects.get_mut());

@@ -7,25 +7,29 @@
 //!   REPEATABLE READ   40001
 //!   SERIALIZABLE      the input runs again at a newer S if no row has come out yet, and 40001 otherwise
 //! ```
+//! A recheck follows a row to its new primary key (`dml/key_changes.rs`).
+//!
 //! The reads of SKIP LOCKED do not keep S from moving. The input runs again for the first row that has changed; later ones are
 //! skipped as if they were still locked, since busy workers would otherwise never get ahead of each other.
 //!
 //! Invariant: a row that comes out was computed from the values that its stored rows have under their locks.
 
-use super::recheck::{recheck, refresh};
+use super::recheck::{find_departures, recheck, refresh};
 use super::scan::{has_moved, hold, lock_request, locks_rows};
 use super::subquery::is_repeatable;
 use super::{BATCH, Operator};
 use crate::Row;
 use crate::catalog::enter_partition;
+use crate::dml::key_changes::{Departure, Moment};
 use crate::eval::{Context, Env};
 use crate::keys::ScanLayout;
 use crate::program::{Step, Tree};
+use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::partition::Route;
 use quorate_planner::plan::{LockRows, MarkedLeaf, PlanBody, RowMark};
 use quorate_txn::{Error as TxnError, LockWait, Reliance, RetryReason, Snapshot};
-use quorate_types::error::{Error, Result};
+use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Value, interrupt, stack};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -77,6 +81,8 @@ struct Group {
     keys: Vec<Vec<u8>>,
     /// For each key, the positions of the input rows that were made of it.
     rows: Vec<Vec<usize>>,
+    /// For each key, the moment at which its row has moved there; empty for the keys that the input has read.
+    arrivals: Vec<Moment>,
 }
 
 impl LockOperator {
@@ -155,16 +161,19 @@ impl LockOperator {
             let mut rows: Vec<Option<Row>> =
                 self.rest.by_ref().take(most.min(BATCH as u64) as usize).map(Some).collect();
             for (mark, layouts) in locking.marks.iter().zip(layouts) {
-                for group in self.groups(locking, (mark, layouts), &rows, context).await? {
-                    self.lock(&mark.leaves[group.leaf], &layouts[group.leaf], &group, &mut rows, context).await?;
+                for mut group in self.groups(locking, (mark, layouts), &rows, context).await? {
+                    let (leaf, layout) = (&mark.leaves[group.leaf], &layouts[group.leaf]);
+                    while !group.keys.is_empty() {
+                        group = self.lock(leaf, layout, &group, &mut rows, context).await?;
+                    }
                 }
             }
             if stops_at_newer && self.has_skipped_newer {
                 return Ok(None);
             }
             for (at, changed) in std::mem::take(&mut self.changed) {
-                if let Some(row) = rows[at].take() {
-                    rows[at] = boxed(|| recheck(locking, row, changed, context)).await?;
+                if let (Some(steps), Some(row)) = (&locking.recheck, rows[at].take()) {
+                    rows[at] = boxed(|| recheck((steps, &self.tree.inputs[1..]), row, changed, context)).await?;
                 }
             }
             let rows: Vec<Row> = rows.into_iter().flatten().collect();
@@ -243,7 +252,7 @@ impl LockOperator {
         Ok(groups)
     }
 
-    /// Locks a group, and takes those out of `rows` that must not come out.
+    /// Locks a group, and takes those out of `rows` that must not come out. Returns the rows that have moved to other keys.
     async fn lock(
         &mut self,
         leaf: &MarkedLeaf,
@@ -251,24 +260,33 @@ impl LockOperator {
         group: &Group,
         rows: &mut [Option<Row>],
         context: &mut Context<'_>,
-    ) -> Result<()> {
+    ) -> Result<Group> {
         let scan = &leaf.scan;
         if scan.table.partition_of.is_some() && self.entered.insert(scan.table.id.0) {
             enter_partition(context.txn, context.env, &scan.table, Reliance::Lock).await?;
         }
-        let mut done = 0;
+        let (mut done, mut moved) = (0, Group::default());
         while done < group.keys.len() {
-            let (keys, snapshot) = (&group.keys[done..], self.lock_snapshot.or(context.env.snapshot));
-            let values = context.reader_at(snapshot).get_part(keys, lock_request(scan.lock), &layout.used).await;
-            if let (Err(TxnError::RestartStatement), Some(snapshot), true) = (&values, snapshot, self.rechecks) {
-                self.lock_snapshot = Some(context.txn.renew_snapshot(snapshot).await?);
-                continue;
-            }
-            self.is_outdated = matches!(values, Err(TxnError::Retry(RetryReason::ReadConflict)));
+            let values = self.lock_part(leaf, layout, &group.keys[done..], context).await?;
+            let mut departures = match self.lock_snapshot {
+                Some(now) => boxed(|| group.departures(leaf, done, (&values, now), context)).await?.into_iter(),
+                None => Default::default(),
+            };
             let may_differ = self.lock_snapshot.is_some() || scan.skips_locked() && has_moved(context);
-            for value in values? {
+            for value in values {
                 let (key, places) = (&group.keys[done], &group.rows[done]);
                 done += 1;
+                let value = match departures.next().flatten() {
+                    None => value,
+                    Some((moment, Departure::Moved(to))) => {
+                        moved.keys.push(to);
+                        moved.rows.push(places.clone());
+                        moved.arrivals.push(moment);
+                        continue;
+                    }
+                    Some((_, Departure::LeftPartition)) if !scan.skips_locked() => return Err(left_partition()),
+                    Some((_, Departure::LeftPartition | Departure::Deleted)) => None,
+                };
                 let is_held = value.is_some() && hold(scan, key, context)?;
                 for at in places {
                     let changed = match (&value, &mut rows[*at]) {
@@ -285,8 +303,48 @@ impl LockOperator {
                 }
             }
         }
-        Ok(())
+        Ok(moved)
     }
+
+    /// Locks the first of `keys`, and returns their values. With a recheck, it goes on at a newer S if one has changed.
+    async fn lock_part(
+        &mut self,
+        leaf: &MarkedLeaf,
+        layout: &ScanLayout,
+        keys: &[Vec<u8>],
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Option<Bytes>>> {
+        loop {
+            let snapshot = self.lock_snapshot.or(context.env.snapshot);
+            let values = context.reader_at(snapshot).get_part(keys, lock_request(leaf.scan.lock), &layout.used).await;
+            let (Err(TxnError::RestartStatement), Some(snapshot), true) = (&values, snapshot, self.rechecks) else {
+                self.is_outdated = matches!(values, Err(TxnError::Retry(RetryReason::ReadConflict)));
+                return Ok(values?);
+            };
+            self.lock_snapshot = Some(context.txn.renew_snapshot(snapshot).await?);
+        }
+    }
+}
+
+impl Group {
+    /// The departures up to `now` of the rows from `first` on, for whose keys a locking read has given `values`.
+    async fn departures(
+        &self,
+        leaf: &MarkedLeaf,
+        first: usize,
+        (values, now): (&[Option<Bytes>], Snapshot),
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Option<(Moment, Departure)>>> {
+        let read = Moment::after(context.txn.resolved(context.env.snapshot.unwrap_or(now)).read_id());
+        let row = |at: usize| (self.keys[at].as_slice(), self.arrivals.get(at).copied().unwrap_or(read));
+        let rows = Vec::from_iter((first..first + values.len()).map(row));
+        find_departures(leaf, &rows, (values, now.read_id()), context).await
+    }
+}
+
+fn left_partition() -> Error {
+    let message = "tuple to be locked was already moved to another partition due to concurrent update";
+    Error::new(SqlState::SERIALIZATION_FAILURE, message)
 }
 
 fn leaf_of(mut route: &Route, row: &[Value], env: &Env) -> Result<usize> {

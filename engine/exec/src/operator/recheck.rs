@@ -1,14 +1,36 @@
 //! The recheck of rows whose stored rows have changed before `LockRows` got their locks.
 
+use super::subquery::Subquery;
 use crate::Row;
+use crate::dml::key_changes::{Departure, Moment, departures};
 use crate::eval::Context;
 use crate::keys::ScanLayout;
+use crate::program::Tree;
 use bytes::Bytes;
-use quorate_planner::plan::{LockRows, MarkedLeaf, RecheckAction, is_identical};
-use quorate_txn::Error as TxnError;
+use quorate_planner::plan::{MarkedLeaf, Recheck, RecheckAction, RecheckValue, is_identical};
+use quorate_storage::Span;
+use quorate_txn::TxnId;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// For each row that was at a key at some moment: its departure from there up to `upto`. A locking read at `upto` has given `values`.
+pub(super) async fn find_departures(
+    leaf: &MarkedLeaf,
+    rows: &[(&[u8], Moment)],
+    (values, upto): (&[Option<Bytes>], TxnId),
+    context: &mut Context<'_>,
+) -> Result<Vec<Option<(Moment, Departure)>>> {
+    // A read of changes would wait for a prepared writer, which SKIP LOCKED must pass.
+    let missing = rows.iter().zip(values).filter(|(_, value)| leaf.scan.skips_locked() && value.is_none());
+    let missing = Vec::from_iter(BTreeSet::from_iter(missing.map(|((key, _), _)| Span::prefix(key))));
+    let skips = !missing.is_empty() && context.client.frontier(&missing, upto).await?.prepared.is_some();
+    let is_asked = |place: &usize| !skips || values[*place].is_some();
+    let asked = Vec::from_iter((0..rows.len()).filter(is_asked).map(|place| rows[place]));
+    let mut found = departures(context.client, &asked, upto).await?.into_iter();
+    Ok((0..rows.len()).map(|place| if is_asked(&place) { found.next().flatten() } else { None }).collect())
+}
 
 /// Gives `row` the values of a stored row that it was made of, and returns the slots that this has changed.
 pub(super) fn refresh(leaf: &MarkedLeaf, layout: &ScanLayout, stored: &Bytes, row: &mut [Value]) -> Result<Vec<usize>> {
@@ -25,27 +47,33 @@ pub(super) fn refresh(leaf: &MarkedLeaf, layout: &ScanLayout, stored: &Bytes, ro
 
 /// Brings a row up to date with its `changed` slots; `None` if the query no longer returns it.
 pub(super) async fn recheck(
-    locking: &LockRows,
+    (recheck, subqueries): (&Recheck, &[Arc<Tree>]),
     mut row: Row,
     mut changed: BTreeSet<usize>,
     context: &mut Context<'_>,
 ) -> Result<Option<Row>> {
-    for step in locking.recheck.iter().flatten() {
+    for step in &recheck.steps {
         if !step.reads.iter().any(|slot| changed.contains(slot)) {
             continue;
         }
-        match &step.action {
-            RecheckAction::Test(condition) => {
-                if !context.holds(condition, &row).await? {
-                    return Ok(None);
-                }
+        let value = match &step.value {
+            RecheckValue::Expr(expr) => context.value(expr, &row).await?,
+            RecheckValue::Subquery(place) => {
+                let runs = Subquery::new(&subqueries[*place], 1).run(&[&row], context).await?;
+                runs.into_iter().flatten().flatten().next().unwrap_or_default()
             }
-            RecheckAction::Compute(slot, expr) => {
-                row[*slot] = context.value(expr, &row).await?;
+        };
+        match &step.action {
+            RecheckAction::Test | RecheckAction::Match(_) if value.is_true() => {}
+            RecheckAction::Test => return Ok(None),
+            RecheckAction::Match(partner) => {
+                partner.iter().for_each(|slot| row[*slot] = Value::Null);
+                changed.extend(partner);
+            }
+            RecheckAction::Compute(slot) => {
+                row[*slot] = value;
                 changed.insert(*slot);
             }
-            RecheckAction::Undecided if locking.only_skips() && context.env.is_suspended() => return Ok(None),
-            RecheckAction::Undecided => return Err(TxnError::RestartStatement.into()),
         }
     }
     Ok(Some(row))

@@ -195,7 +195,7 @@ fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, purpose: Purpose) -> Result
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
         _ => Some(program.plan.tag),
     };
-    let is_lazy = is_query && matches!(purpose, Purpose::Cursor) && program.locks_only_by(|it| it.recheck.is_some());
+    let is_lazy = is_query && matches!(purpose, Purpose::Cursor) && program.locks_lazily();
     Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables, keys, is_lazy })
 }
 

@@ -10,7 +10,6 @@
 //! Invariant: both forms lock the same rows.
 
 use super::build::{Built, Planner, Want};
-use super::recheck::Recheck;
 use super::scan::access;
 use crate::catalog::Table;
 use crate::plan::logical::{Col, ColId, Rel, collect_columns, columns_of, renumber};
@@ -46,9 +45,9 @@ impl Marked {
 impl Planner {
     pub(super) fn lock(
         &mut self,
-        input: Rel,
+        mut input: Rel,
         condition: Option<Expr>,
-        conjuncts: Vec<Expr>,
+        mut conjuncts: Vec<Expr>,
         want: &Want,
     ) -> Result<Built> {
         let mut tables = Vec::new();
@@ -75,7 +74,7 @@ impl Planner {
         let mut recheck = None;
         if is_lazy && condition.is_none() {
             let mut needed = want.columns.clone();
-            recheck = Some(Recheck::of(&input, &conjuncts, &mut needed));
+            recheck = Some(self.recheck_of(&mut input, &mut conjuncts, &mut needed)?);
             let locked = tables.iter().flat_map(|marked| &marked.columns).map(|col| col.id);
             carried.extend(locked.filter(|id| needed.contains(id)));
             below.columns.extend(needed);
@@ -91,7 +90,7 @@ impl Planner {
             condition: condition.map(|condition| self.slots(condition, &built.layout)).transpose()?,
             limit: want.limit.clone().filter(|_| has_order(&built, want)),
             is_ordered,
-            recheck: recheck.map(|recheck| self.recheck_steps(recheck, &built.layout)).transpose()?,
+            recheck: recheck.map(|steps| self.recheck(steps, &built.layout)).transpose()?,
         });
         let (types, rows) = (built.node.types.clone(), built.node.rows);
         built.node = Node { kind: NodeKind::LockRows { input: Box::new(built.node), locking }, types, rows };

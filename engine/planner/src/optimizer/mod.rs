@@ -12,7 +12,7 @@
 //!             limit        how many rows are needed at all            extend     computed columns
 //!             window       window functions                           parts      WITH queries that change rows
 //!             lock         row locks: in scans, or above them
-//!             recheck      the expressions that a cursor evaluates again for a changed row
+//!             recheck      the conditions and columns that a cursor evaluates again for a changed row
 //!        ─► constants expressions that read no row are computed once
 //!        ─► Node      columns become slots, unused ones are gone
 //! ```

@@ -1,124 +1,240 @@
-//! The recheck of a row that has changed before its lock, as expressions over the input row of `LockRows`.
+//! The recheck of a row that has changed before its lock, as steps over the input row of `LockRows`.
 //!
-//! As in PostgreSQL, the locked tables give their newest values, and all other tables keep those that the row was made of. So the row
-//! carries each column that a condition or a computed column reads together with a locked one.
+//! As in PostgreSQL, the locked tables give their newest values, and the row keeps its partners in all joins. So it carries each column
+//! that a condition or a computed column reads together with a locked one, and a recheck never makes two rows of one.
+//!
+//! ```text
+//!   condition of WHERE or of an inner join     is tested again; the row goes if it fails
+//!   condition of an outer join                 is tested again; the partner becomes NULL if it fails
+//!   computed column                            is computed again
+//!   subquery in one of these, or a semi join   runs again for this row, at the statement's snapshot
+//!   LATERAL function, group or limit           keeps its values
+//! ```
 
 use super::build::Planner;
 use super::rewrite::conjuncts_of;
-use crate::plan::logical::{ColId, Rel, collect_columns, columns_of};
+use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, collect_columns, columns_of};
 use crate::plan::safety::has_subquery;
-use crate::plan::{Expr, JoinKind, RecheckAction, RecheckStep};
+use crate::plan::{Expr, JoinKind, Node, Recheck, RecheckAction, RecheckStep, RecheckValue};
 use quorate_types::error::{Error, Result};
-use quorate_types::meter;
+use quorate_types::{Type, meter};
 use std::collections::BTreeSet;
 
 /// The steps of a recheck, over the ids of columns.
 #[derive(Default)]
-pub(super) struct Recheck {
-    /// The columns of locked tables beside their keys, and those that are computed from them.
+pub(super) struct Steps {
+    /// The columns of locked tables, and those that depend on them.
     mutable: BTreeSet<ColId>,
-    /// Each with the mutable columns that it reads, in the order of evaluation.
-    steps: Vec<(BTreeSet<ColId>, RecheckAction)>,
+    /// In the order of evaluation.
+    steps: Vec<Step>,
 }
 
-impl Recheck {
-    /// The recheck of the rows of `input` that pass `conjuncts`. Adds the columns that it needs to `wanted`.
-    pub fn of(input: &Rel, conjuncts: &[Expr], wanted: &mut BTreeSet<ColId>) -> Recheck {
-        let mut recheck = Recheck::default();
-        recheck.visit(input);
-        conjuncts.iter().for_each(|conjunct| recheck.test(conjunct));
-        recheck.steps.reverse();
-        recheck.steps.retain(|(reads, action)| {
-            match action {
-                RecheckAction::Compute(id, _) if !wanted.contains(id) => return false,
-                RecheckAction::Compute(_, expr) | RecheckAction::Test(expr) if !has_subquery(expr) => {
-                    collect_columns(expr, wanted);
-                }
-                _ => wanted.extend(reads),
-            }
-            true
-        });
-        recheck.steps.reverse();
-        for (_, action) in &mut recheck.steps {
-            if matches!(action, RecheckAction::Compute(_, expr) | RecheckAction::Test(expr) if has_subquery(expr)) {
-                *action = RecheckAction::Undecided;
-            }
-        }
-        recheck
-    }
+struct Step {
+    /// The mutable columns that the value reads.
+    reads: BTreeSet<ColId>,
+    value: Expr,
+    action: RecheckAction,
+}
 
-    /// Adds the steps of a relation. Returns whether it has a table to lock.
-    fn visit(&mut self, rel: &Rel) -> bool {
-        meter::step(1);
-        let mut is_marked = false;
-        match rel {
-            Rel::Table { table, columns, lock: Some(_), .. } => {
-                let key = table.key_places(&table.primary);
-                self.mutable.extend((0..columns.len()).filter(|at| !key.contains(at)).map(|at| columns[at].id));
-                return true;
-            }
-            Rel::Lock { .. } => {}
-            _ => rel.inputs(&mut |input| is_marked |= self.visit(input)),
-        }
-        if is_marked {
-            self.add_own(rel);
-        }
-        is_marked
-    }
-
-    fn add_own(&mut self, rel: &Rel) {
-        if let Rel::Join { right, .. } = rel {
-            self.add(&right.free(), || RecheckAction::Undecided);
-        }
-        match rel {
-            Rel::Filter { predicate, .. } | Rel::Join { kind: JoinKind::Inner, on: predicate, .. } => {
-                self.test(predicate);
-            }
-            Rel::Extend { columns, .. } => {
-                for (col, expr) in columns {
-                    if self.add(&columns_of(expr), || RecheckAction::Compute(col.id, expr.clone())) {
-                        self.mutable.insert(col.id);
-                    }
-                }
-            }
-            // A row keeps its place, as in PostgreSQL.
-            Rel::Sort { .. } | Rel::Limit { .. } => {}
-            _ => rel.own_exprs(&mut |expr| {
-                self.add(&columns_of(expr), || RecheckAction::Undecided);
-            }),
-        }
-    }
-
-    fn test(&mut self, condition: &Expr) {
-        for conjunct in conjuncts_of(condition.clone()) {
-            self.add(&columns_of(&conjunct), || RecheckAction::Test(conjunct));
-        }
-    }
-
+impl Steps {
     /// Adds a step if one of the columns that it reads can change, and returns whether it has.
-    fn add(&mut self, columns: &BTreeSet<ColId>, action: impl FnOnce() -> RecheckAction) -> bool {
-        let reads: BTreeSet<ColId> = columns.intersection(&self.mutable).copied().collect();
+    fn add(&mut self, value: &Expr, action: RecheckAction) -> bool {
+        let reads = &columns_of(value) & &self.mutable;
         let is_needed = !reads.is_empty();
         if is_needed {
-            self.steps.push((reads, action()));
+            self.steps.push(Step { reads, value: value.clone(), action });
         }
         is_needed
+    }
+
+    fn compute(&mut self, col: &Col, value: &Expr) {
+        if self.add(value, RecheckAction::Compute(col.id)) {
+            self.mutable.insert(col.id);
+        }
+    }
+
+    /// Drops the steps that cannot change a `wanted` column or drop the row, and adds the columns that the others read.
+    fn keep_for(&mut self, wanted: &mut BTreeSet<ColId>) {
+        self.steps.reverse();
+        self.steps.retain(|step| {
+            let is_needed = match &step.action {
+                RecheckAction::Test => true,
+                RecheckAction::Match(partner) => partner.iter().any(|id| wanted.contains(id)),
+                RecheckAction::Compute(id) => wanted.contains(id),
+            };
+            if is_needed {
+                collect_columns(&step.value, wanted);
+            }
+            is_needed
+        });
+        self.steps.reverse();
     }
 }
 
 impl Planner {
-    /// The steps of a recheck over the slots of a row.
-    pub(super) fn recheck_steps(&self, recheck: Recheck, layout: &[ColId]) -> Result<Vec<RecheckStep>> {
-        let missing = || Error::internal("a column of a recheck is not at hand");
-        let slot_of = |id: ColId| layout.iter().position(|known| *known == id).ok_or_else(missing);
-        let step = |(reads, action): (BTreeSet<ColId>, RecheckAction)| {
-            let action = match action {
-                RecheckAction::Test(expr) => RecheckAction::Test(self.slots(expr, layout)?),
-                RecheckAction::Compute(id, expr) => RecheckAction::Compute(slot_of(id)?, self.slots(expr, layout)?),
-                RecheckAction::Undecided => RecheckAction::Undecided,
-            };
-            Ok(RecheckStep { reads: reads.into_iter().map(slot_of).collect::<Result<_>>()?, action })
-        };
-        recheck.steps.into_iter().map(step).collect()
+    /// The recheck of the rows of `input` that pass `conjuncts`. Adds the columns that it needs to `wanted`, and to `input` if that
+    /// lacks them.
+    pub(super) fn recheck_of(
+        &mut self,
+        input: &mut Rel,
+        conjuncts: &mut [Expr],
+        wanted: &mut BTreeSet<ColId>,
+    ) -> Result<Steps> {
+        let mut steps = Steps::default();
+        self.add_steps(&mut steps, input)?;
+        conjuncts.iter_mut().try_for_each(|conjunct| self.add_tests(&mut steps, conjunct))?;
+        steps.keep_for(wanted);
+        Ok(steps)
     }
+
+    fn add_steps(&mut self, steps: &mut Steps, rel: &mut Rel) -> Result<()> {
+        meter::spend(1)?;
+        self.room.descend(|| self.add_own_steps(steps, rel))
+    }
+
+    fn add_own_steps(&mut self, steps: &mut Steps, rel: &mut Rel) -> Result<()> {
+        match rel {
+            Rel::Table { columns, lock: Some(_), .. } => steps.mutable.extend(columns.iter().map(|col| col.id)),
+            Rel::Filter { input, predicate } => {
+                self.add_steps(steps, input)?;
+                self.add_tests(steps, predicate)?;
+            }
+            Rel::Extend { input, columns } => {
+                self.add_steps(steps, input)?;
+                columns.iter().for_each(|(col, value)| steps.compute(col, value));
+            }
+            Rel::Values { rows, columns } if rows.len() == 1 => {
+                columns.iter().zip(&rows[0]).for_each(|(col, value)| steps.compute(col, value));
+            }
+            Rel::Join { left, right, kind: kind @ (JoinKind::Semi | JoinKind::Anti), on, .. } => {
+                self.add_steps(steps, left)?;
+                let has_match = exists(Rel::Filter { input: right.clone(), predicate: on.clone() });
+                let condition = if *kind == JoinKind::Semi { has_match } else { Expr::Not(Box::new(has_match)) };
+                steps.add(&condition, RecheckAction::Test);
+            }
+            Rel::Join { left, right, kind, on, .. } => self.add_join(steps, (left, right), *kind, on)?,
+            // A row keeps its place in the order.
+            Rel::Sort { input, .. } | Rel::Limit { input, .. } | Rel::ExtendSet { input, .. } => {
+                if is_marked(input) {
+                    self.add_steps(steps, input)?;
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn add_join(
+        &mut self,
+        steps: &mut Steps,
+        (left, right): (&mut Rel, &mut Rel),
+        kind: JoinKind,
+        on: &mut Expr,
+    ) -> Result<()> {
+        let keeps_right = kind == JoinKind::Right || kind == JoinKind::Full && is_marked(right);
+        let (kept, partner) = if keeps_right { (right, left) } else { (left, right) };
+        self.add_steps(steps, kept)?;
+        let first = steps.steps.len();
+        self.add_steps(steps, partner)?;
+        // Two locked rows of a full join would have to come out apart, so they stay together.
+        if kind == JoinKind::Full && is_marked(partner) {
+            return Ok(());
+        }
+        self.add_tests(steps, on)?;
+        if kind != JoinKind::Inner && steps.steps.len() > first {
+            self.make_optional(steps, first, partner);
+        }
+        Ok(())
+    }
+
+    /// Lets the steps from `first` on decide about the `partner` in an outer join instead of the whole row.
+    fn make_optional(&mut self, steps: &mut Steps, first: usize, partner: &mut Rel) {
+        let own = &mut steps.steps[first..];
+        // A computed column must stay NULL where there is no partner.
+        let is_there = Col { id: self.new_col(), ty: Type::Bool };
+        if own.iter().any(|step| matches!(step.action, RecheckAction::Compute(_))) {
+            let input = Box::new(std::mem::replace(partner, one_row()));
+            *partner = Rel::Extend { input, columns: vec![(is_there.clone(), Expr::bool(true))] };
+        }
+        let columns = partner.visible();
+        for Step { value, action, .. } in own {
+            match action {
+                RecheckAction::Test => *action = RecheckAction::Match(columns.iter().copied().collect()),
+                RecheckAction::Match(_) => {}
+                RecheckAction::Compute(_) => {
+                    let (ty, branches) = (value.ty().clone(), vec![(is_there.expr(), value.clone())]);
+                    *value = Expr::Case { branches, otherwise: None, ty };
+                }
+            }
+        }
+        steps.mutable.extend(columns);
+    }
+
+    /// Adds a test for each part of a condition. Subqueries that depend on nothing run once, for the query and its recheck.
+    fn add_tests(&mut self, steps: &mut Steps, condition: &mut Expr) -> Result<()> {
+        let mut conjuncts = conjuncts_of(condition.clone());
+        if has_subquery(condition) && !columns_of(condition).is_disjoint(&steps.mutable) {
+            conjuncts = self.lift_constants(conjuncts)?;
+            *condition = Expr::and(conjuncts.clone());
+        }
+        for conjunct in &conjuncts {
+            steps.add(conjunct, RecheckAction::Test);
+        }
+        Ok(())
+    }
+
+    /// A recheck over the slots of a row.
+    pub(super) fn recheck(&mut self, steps: Steps, layout: &[ColId]) -> Result<Recheck> {
+        let place = |id: ColId| layout.iter().position(|known| *known == id);
+        let slot_of = |id: ColId| place(id).ok_or_else(|| Error::internal("a column of a recheck is not at hand"));
+        let mut recheck = Recheck::default();
+        for Step { reads, value, action } in steps.steps {
+            let value = if has_subquery(&value) {
+                recheck.subqueries.push(self.value_for_row(value, layout)?);
+                RecheckValue::Subquery(recheck.subqueries.len() - 1)
+            } else {
+                RecheckValue::Expr(self.slots(value, layout)?)
+            };
+            let action = match action {
+                RecheckAction::Test => RecheckAction::Test,
+                RecheckAction::Match(partner) => RecheckAction::Match(partner.into_iter().filter_map(place).collect()),
+                RecheckAction::Compute(id) => RecheckAction::Compute(slot_of(id)?),
+            };
+            recheck.steps.push(RecheckStep {
+                reads: reads.into_iter().map(slot_of).collect::<Result<_>>()?,
+                value,
+                action,
+            });
+        }
+        Ok(recheck)
+    }
+
+    /// Plans an expression as a query of one value, which sees a row of this layout as its outer row.
+    fn value_for_row(&mut self, value: Expr, layout: &[ColId]) -> Result<Node> {
+        let col = Col { id: self.new_col(), ty: value.ty().clone() };
+        let rel = Rel::Extend { input: Box::new(one_row()), columns: vec![(col.clone(), value)] };
+        self.outer.push(layout.to_vec());
+        let planned = self.on_trial(|planner| planner.query(Query { rel, columns: vec![col] }, None));
+        self.outer.pop();
+        Ok(planned?.0.node)
+    }
+}
+
+/// Whether a relation has a table that the `LockRows` above it locks.
+fn is_marked(rel: &Rel) -> bool {
+    meter::step(1);
+    let mut found = matches!(rel, Rel::Table { lock: Some(_), .. });
+    if !matches!(rel, Rel::Lock { .. }) {
+        rel.inputs(&mut |input| found = found || is_marked(input));
+    }
+    found
+}
+
+fn exists(rel: Rel) -> Expr {
+    let query = Query { rel, columns: Vec::new() };
+    Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Exists, query, ty: Type::Bool }))
+}
+
+fn one_row() -> Rel {
+    Rel::Values { rows: vec![Vec::new()], columns: Vec::new() }
 }

@@ -1,7 +1,7 @@
 //! Row locks in a plan: their modes, and the operator that takes them above joins, filters and sorts.
 
 use super::partition::Route;
-use super::{Expr, Scan};
+use super::{Expr, Node, Scan};
 use quorate_base::{LockMode, LockWait};
 
 /// FOR UPDATE or FOR SHARE, or the locks of UPDATE and DELETE.
@@ -44,39 +44,44 @@ pub struct LockRows {
     pub is_ordered: bool,
     /// For a query whose caller may take its rows bit by bit, and which therefore cannot start again: how to bring a row up to date
     /// after the locked columns have been replaced by their newest values.
-    pub recheck: Option<Vec<RecheckStep>>,
+    pub recheck: Option<Recheck>,
 }
 
-impl LockRows {
-    /// Whether it may pass over any row that it cannot have.
-    pub fn only_skips(&self) -> bool {
-        self.marks.iter().all(|mark| mark.lock.wait == LockWait::SkipLocked)
-    }
-
-    /// Whether no change of a row makes its statement start again.
-    pub fn never_restarts(&self) -> bool {
-        let is_decided = |step: &RecheckStep| !matches!(step.action, RecheckAction::Undecided);
-        self.recheck.as_ref().is_some_and(|steps| self.only_skips() || steps.iter().all(is_decided))
-    }
+/// The parts of the query below `LockRows` that depend on the locked rows.
+#[derive(Debug, Default)]
+pub struct Recheck {
+    /// In the order of evaluation.
+    pub steps: Vec<RecheckStep>,
+    /// Queries of one value, which see the row as their outer row.
+    pub subqueries: Vec<Node>,
 }
 
-/// A part of the query below `LockRows` that depends on the locked rows.
+/// A condition or a computed column of a [`Recheck`].
 #[derive(Debug)]
 pub struct RecheckStep {
     /// The step is taken if one of these slots has changed.
     pub reads: Vec<usize>,
+    pub value: RecheckValue,
     pub action: RecheckAction,
 }
 
-/// See [`RecheckStep`].
+/// The source of a [`RecheckStep`]'s value.
+#[derive(Debug)]
+pub enum RecheckValue {
+    Expr(Expr),
+    /// A position in [`Recheck::subqueries`].
+    Subquery(usize),
+}
+
+/// The use of a [`RecheckStep`]'s value.
 #[derive(Debug)]
 pub enum RecheckAction {
-    /// The row is dropped unless this still holds.
-    Test(Expr),
-    /// This slot is computed again.
-    Compute(usize, Expr),
-    /// The slots feed a subquery or an outer join, which cannot be run for one row.
-    Undecided,
+    /// The row is dropped unless it is true.
+    Test,
+    /// These slots, of the partner in an outer join, become NULL unless it is true.
+    Match(Vec<usize>),
+    /// It goes into this slot.
+    Compute(usize),
 }
 
 /// A table of FROM whose rows are locked.

@@ -68,7 +68,7 @@ pub use expr::{AggregateCall, Expr, SortKey};
 pub use function::{
     AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,
 };
-pub use lock::{Lock, LockRows, MarkedLeaf, RecheckAction, RecheckStep, RowMark};
+pub use lock::{Lock, LockRows, MarkedLeaf, Recheck, RecheckAction, RecheckStep, RecheckValue, RowMark};
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Node, NodeKind, Scan, SetOperation};
 pub use operator::{CompareOp, Operator};

@@ -1,0 +1,124 @@
+//! The way from the old primary key of a row to its new one, for a cursor that locks the row after another transaction has changed it.
+//!
+//! ```text
+//!   commit 50   DELETE WHERE id = 1          key 1: replaced at time 1
+//!               UPDATE SET id = id - 1       key 2: moves to 1 at time 1       key 3: moves to 2 at time 1
+//!
+//!   a cursor from 40   row 1 is deleted, though key 1 has a row; row 2 is at key 1; row 3 is at key 2
+//! ```
+//! A writer leaves a [note](Transaction::note) beside each key that a row moves away from. Notes are kept as long as old versions are,
+//! so a cursor that can still read its rows can follow them. The fate of a row is the first event at its key since it came there.
+//!
+//! Invariant: a statement that changes no primary key writes no note.
+
+use super::TableLayout;
+use crate::change::Change;
+use bincode::config::standard;
+use bincode::{Decode, Encode};
+use quorate_storage::Span;
+use quorate_txn::history::{ChangeScan, Interval, KeyChange};
+use quorate_txn::{Client, Transaction, TxnId};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::interrupt;
+use std::collections::BTreeMap;
+
+/// Maximum bytes that decoding one note may reserve.
+const MAX_DECODED_BYTES: usize = 1 << 20;
+
+/// The end of a row's stay at a key.
+#[derive(Clone, Debug, Encode, Decode)]
+pub(crate) enum Departure {
+    /// The row has this key now.
+    Moved(Vec<u8>),
+    /// The row is in another partition now.
+    LeftPartition,
+    /// The row was deleted. A tombstone says so, unless the same transaction moves another row to its key.
+    Deleted,
+}
+
+/// A point in the history of a key: a commit, and the number of writes that it had made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Moment(TxnId, u64);
+
+impl Moment {
+    /// The moment after all writes of a commit.
+    pub(crate) fn after(id: TxnId) -> Moment {
+        Moment(id, u64::MAX)
+    }
+}
+
+/// Notes the changes of primary keys in a batch, before any of its rows is written.
+pub(super) async fn note_moves(txn: &mut Transaction, layout: &TableLayout, changes: &[Change]) -> Result<()> {
+    let time = txn.snapshot().position();
+    for change in changes {
+        interrupt::turn(8).await?;
+        let Change::Update { old, new } = change else { continue };
+        let (old, new) = (layout.primary.row_key(old), layout.primary.row_key(new));
+        if old == new {
+            continue;
+        }
+        if txn.has_deleted(&new)? {
+            note(txn, &new, time, Departure::Deleted).await?;
+        }
+        note(txn, &old, time, Departure::Moved(new)).await?;
+    }
+    Ok(())
+}
+
+/// Notes that the row of `key` is about to be deleted because it moves to another partition.
+pub(super) async fn note_leaving(txn: &mut Transaction, key: &[u8]) -> Result<()> {
+    note(txn, key, txn.snapshot().position(), Departure::LeftPartition).await
+}
+
+async fn note(txn: &mut Transaction, key: &[u8], time: u64, departure: Departure) -> Result<()> {
+    let bytes = bincode::encode_to_vec((time, departure), standard());
+    txn.note(key, &bytes.map_err(|_| Error::internal("a change of a key cannot be noted"))?);
+    Ok(txn.make_room().await?)
+}
+
+/// For each row, given by a key and a moment at which it was there: its departure from that key up to `upto`, if there was one.
+pub(crate) async fn departures(
+    client: &Client,
+    rows: &[(&[u8], Moment)],
+    upto: TxnId,
+) -> Result<Vec<Option<(Moment, Departure)>>> {
+    let mut places: BTreeMap<&[u8], Vec<usize>> = BTreeMap::new();
+    rows.iter().enumerate().for_each(|(place, (key, _))| places.entry(key).or_default().push(place));
+    // The key of a row is no prefix of another's, so this span holds the row and its notes.
+    let spans = places.keys().map(|key| Span::prefix(key)).collect();
+    let first_id = |Moment(id, time): Moment| TxnId(id.0.saturating_sub(u64::from(time < u64::MAX)));
+    let after = rows.iter().map(|(_, since)| first_id(*since)).min().unwrap_or(upto);
+    let mut scan = ChangeScan::new(Interval { spans, after, upto, old_values: false }).with_notes();
+    let mut found: Vec<Option<(Moment, Departure)>> = vec![None; rows.len()];
+    while let Some(page) = scan.next(client).await? {
+        for change in &page {
+            interrupt::turn(1).await?;
+            let (key, events) = events_of(change)?;
+            for (moment, departure) in events {
+                for &place in places.get(key).into_iter().flatten() {
+                    if rows[place].1 < moment && found[place].as_ref().is_none_or(|(first, _)| moment < *first) {
+                        found[place] = Some((moment, departure.clone()));
+                    }
+                }
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// The key that a version is about, and the departures that it tells of.
+fn events_of(change: &KeyChange) -> Result<(&[u8], Vec<(Moment, Departure)>)> {
+    let Some((key, mut notes)) = change.notes() else {
+        let deletion = change.value.is_none().then(|| (Moment::after(change.id), Departure::Deleted));
+        return Ok((&change.key, deletion.into_iter().collect()));
+    };
+    let mut events = Vec::new();
+    while !notes.is_empty() {
+        let decoded = bincode::decode_from_slice(notes, standard().with_limit::<MAX_DECODED_BYTES>());
+        let damaged = |_| Error::new(SqlState::DATA_CORRUPTED, "the note of a changed key is damaged");
+        let ((time, departure), length): ((u64, Departure), usize) = decoded.map_err(damaged)?;
+        events.push((Moment(change.id, time), departure));
+        notes = &notes[length..];
+    }
+    Ok((key, events))
+}
