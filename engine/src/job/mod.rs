@@ -15,6 +15,7 @@ mod runner;
 pub(crate) use runner::{Jobs, run_jobs};
 
 use crate::error::{Error, Result, SqlState};
+use crate::session::Gateway;
 use parking_lot::Mutex;
 use quorate_exec::backup::records::{self, LastJob, Pulse, Stored, StoredJob, Work};
 use quorate_exec::subscription::Activity;
@@ -89,6 +90,8 @@ pub(crate) struct Job {
     pub tenure: Tenure,
     /// Whether a client waits for the job. If its statement is dropped, the job is cancelled.
     is_attended: AtomicBool,
+    /// Shows the node's runner that a session still has the job.
+    presence: Arc<()>,
     /// The locks are held for one change.
     pulse: Mutex<Pulse>,
     /// The report of a subscription, which is written with each heartbeat.
@@ -99,10 +102,15 @@ pub(crate) struct Job {
 
 impl Job {
     /// Stores a new job, which the statement of `session` runs.
-    pub(crate) async fn create(client: &Client, job: StoredJob, session: i32) -> Result<Job> {
+    pub(crate) async fn create(gateway: &Gateway, job: StoredJob, session: i32) -> Result<Job> {
+        let client = &gateway.client;
         let created = retry(client, |txn| Box::pin(insert(txn, job.clone(), Some(session)))).await;
+        let job = created.map(|created| Job::new(client, &created, Some(session)));
+        if let Ok(job) = &job {
+            gateway.jobs.note_attended(job);
+        }
         Broadcast::Jobs.tell(client).await;
-        Ok(Job::new(client, &created?, Some(session)))
+        job
     }
 
     /// Takes a job over, unless its row has changed since it was `seen`.
@@ -128,6 +136,7 @@ impl Job {
             runtime: client.router().runtime().clone(),
             tenure: Tenure { id: job.id, epoch: job.epoch },
             is_attended: AtomicBool::new(session.is_some()),
+            presence: Arc::default(),
             pulse: Mutex::new(Pulse { job: job.id, session, ..Pulse::default() }),
             activity: Mutex::default(),
             notices: Mutex::default(),

@@ -1,7 +1,8 @@
 //! The job runner of a node: it runs continuous backups and subscriptions, and takes over the jobs of silent nodes.
 //!
 //! It sleeps until it is notified of a job, and polls the jobs every few seconds while there are any. The silence of an
-//! owner only starts a takeover; the epoch in the job's row decides who may commit.
+//! owner only starts a takeover; the epoch in the job's row decides who may commit. A node never takes a job from one of
+//! its own sessions: it knows that the session lives, however late the heartbeats are.
 
 use super::{Job, SILENCE};
 use crate::backup::Relays;
@@ -41,6 +42,8 @@ pub(crate) struct Jobs {
     /// Cloned by each job while it holds the gateway for an unlimited time.
     pub(crate) holders: Arc<()>,
     pub(crate) relays: Relays,
+    /// The jobs that this node's sessions have created. Held for one lookup or change.
+    attended: Mutex<BTreeMap<u64, Weak<()>>>,
     /// The polls that are left even if no job is found.
     expected: AtomicU32,
     /// The way to the sources of subscriptions, unless it is TCP. Held for a copy.
@@ -53,6 +56,16 @@ impl Jobs {
         self.expected.store(EXPECTED_POLLS, Ordering::Relaxed);
         self.changed.notify_waiters();
         self.wake.notify_one();
+    }
+
+    pub(super) fn note_attended(&self, job: &Job) {
+        let mut attended = self.attended.lock();
+        attended.retain(|_, presence| presence.strong_count() > 0);
+        attended.insert(job.tenure.id, Arc::downgrade(&job.presence));
+    }
+
+    fn is_attended(&self, id: u64) -> bool {
+        self.attended.lock().get(&id).is_some_and(|presence| presence.strong_count() > 0)
     }
 
     fn is_expecting(&self) -> bool {
@@ -156,7 +169,8 @@ impl Runner {
         let is_orphan = job.node == here && job.incarnation != Some(self.client.incarnation());
         let is_reachable =
             job.needs_client || store_of(job).and_then(|store| store.node).is_none_or(|node| node == here);
-        is_reachable && (is_orphan || now.saturating_duration_since(since) >= SILENCE)
+        let is_abandoned = now.saturating_duration_since(since) >= SILENCE && !self.jobs.is_attended(job.id);
+        is_reachable && (is_orphan || is_abandoned)
     }
 
     /// Runs a job to its end, and returns its number.
@@ -184,5 +198,38 @@ impl Runner {
         }
         job.end(outcome.as_ref().err(), self.gateway.strong_count() == 0).await;
         stored.id
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::{Node, NodeOptions};
+
+    #[tokio::test]
+    async fn a_silent_job_is_not_taken_from_a_session_of_this_node() {
+        let node = Node::start(NodeOptions::memory()).await.unwrap();
+        let gateway = node.gateway();
+        let (client, jobs, cluster) = (gateway.client.clone(), gateway.jobs.clone(), Arc::downgrade(&gateway.cluster));
+        let stored = StoredJob {
+            id: 0,
+            epoch: 0,
+            node: 1,
+            incarnation: Some(client.incarnation()),
+            needs_client: true,
+            user: String::new(),
+            database: String::new(),
+            statement: String::new(),
+            created: 0,
+            work: Work::Ended(0, None),
+        };
+        let job = Job::create(&gateway, stored.clone(), 1).await.unwrap();
+        let stored = StoredJob { id: job.tenure.id, ..stored };
+        let runner = Runner { client, gateway: Arc::downgrade(&gateway), cluster, jobs };
+        let mut heard = Heard::from([(stored.id, ((0, 0), gateway.runtime.now() - SILENCE))]);
+        assert!(!runner.is_due(&stored, &Pulse::default(), &mut heard));
+        drop(job);
+        assert!(runner.is_due(&stored, &Pulse::default(), &mut heard));
+        node.shutdown().await.unwrap();
     }
 }

@@ -333,7 +333,7 @@ impl Session {
         let is_relayed = work::store_of(&stored)
             .is_some_and(|it| matches!(StoreLocation::of(&it.spec), Ok(StoreLocation::Client(..))));
         stored.needs_client |= is_relayed;
-        Ok((Job::create(&gateway.client, stored.clone(), self.process_id).await?, stored))
+        Ok((Job::create(gateway, stored.clone(), self.process_id).await?, stored))
     }
 
     async fn back_up(&mut self, backup: &Backup, text: &str, stop: &mut Stop) -> Result<Vec<Row>> {
