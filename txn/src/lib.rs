@@ -19,6 +19,7 @@
 //! Invariant: a detached attempt is ended by the decision in its record, and by nothing else.
 //! Invariant: nothing in here knows SQL.
 
+pub mod admission;
 pub mod api;
 mod bulletin;
 mod columns;

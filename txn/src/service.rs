@@ -10,7 +10,9 @@
 //! ```
 //! Invariant: asking again is harmless; no request of a service depends on being delivered once.
 
+use crate::admission::Wait;
 use crate::error::{Error, Result};
+use crate::router::NEAR;
 use crate::tasks::Tasks;
 use crate::timing::{SERVICE_CALL, UNAVAILABLE_AFTER};
 use bincode::{Decode, Encode};
@@ -117,6 +119,12 @@ impl Peers {
         self.tasks.is_closed() || self.store.failure().is_some()
     }
 
+    /// The kind of a wait for the answer of a node.
+    pub fn wait_for(&self, node: NodeId) -> Wait {
+        let round_trip = self.transport.as_ref().and_then(|transport| transport.shortest_round_trip(PeerId(node.0)));
+        if round_trip.is_some_and(|round_trip| round_trip <= NEAR) { Wait::Work } else { Wait::Idle }
+    }
+
     /// The connected peer at index `try_number`, modulo their number.
     pub fn any(&self, try_number: usize) -> Option<NodeId> {
         let connected: Vec<PeerId> =
@@ -202,6 +210,11 @@ impl<S: Service> Caller<S> {
             Some(Role::Leader | Role::Candidate) => None,
             None => Some(NodeId(self.hint.load(Ordering::Relaxed))).filter(|hint| hint.0 != 0),
         }
+    }
+
+    /// The kind of a wait for the service's answer.
+    pub(crate) fn wait_for_leader(&self) -> Wait {
+        self.led_elsewhere().map_or(Wait::Work, |leader| self.peers.wait_for(leader))
     }
 
     fn target(&self, tries: usize) -> Target {

@@ -229,6 +229,11 @@ impl Program {
         matches!(self.plan.body, PlanBody::Query(_)) && self.calls.may_write()
     }
 
+    /// Whether it runs any stored routine.
+    pub fn calls_routine(&self) -> bool {
+        self.calls != Calls::None
+    }
+
     /// The locking clause of the statement as errors name it; `None` if it locks no rows.
     pub(crate) fn locking_clause(&self) -> Option<&'static str> {
         Some(match self.lock()? {

@@ -229,6 +229,12 @@ impl Node {
         self.gateway.memory.spill_area().limit(bytes);
     }
 
+    /// Sets the number of running statements beyond which new transactions wait; 16 for each processor by default. With 0, none
+    /// waits. Statements that wait for a lock, a client, a commit or a distant node do not count.
+    pub fn limit_running(&self, statements: usize) {
+        self.gateway.client.admission().set_limit(std::num::NonZero::new(statements));
+    }
+
     /// Where the node listens for other nodes, if it does.
     #[must_use]
     pub fn node_address(&self) -> Option<SocketAddr> {

@@ -65,7 +65,7 @@ impl Session {
         mode: ExecuteMode,
     ) -> Result<Execution, Error> {
         self.begin_measure(prepared);
-        let result = self.run_attempts(prepared, params, mode).await;
+        let result = self.run_admitted(prepared, params, mode).await;
         self.measured(&result);
         result
     }

@@ -147,6 +147,9 @@ pub struct StartArgs {
     /// Limit of SQL sessions; the last three are for superusers
     #[arg(long, value_name = "N", default_value_t = 1000, env = "QUORATE_MAX_CONNECTIONS")]
     max_connections: usize,
+    /// Running statements beyond which new transactions wait; 0 for no limit [default: 16 for each processor]
+    #[arg(long, value_name = "N", env = "QUORATE_MAX_RUNNING", hide_short_help = true)]
+    max_running: Option<usize>,
 }
 
 fn locality(text: &str) -> Result<Locality, String> {
@@ -424,6 +427,9 @@ async fn listen(args: &StartArgs, node: &Node, guard: Guard) -> Result<(Listener
         guard.watch(node, &args.dir, founding::LISTEN).await?;
     }
     node.limit_query_disk(args.query_disk);
+    if let Some(statements) = args.max_running {
+        node.limit_running(statements);
+    }
     let bound = Listener::bind(args.sql_addr, node.gateway(), args.server_options()).await;
     let sql = bound.map_err(|error| Failure::of_start(&error))?;
     Ok((sql, args.http_addr.listen(node, &args.server_options()).await?))

@@ -11,6 +11,7 @@
 //! | `schema_changes.rs` | changes of the catalog beside writers, and beside each other |
 //! | `migrations.rs` | open transactions and prepared statements beside new objects, RESTART and VALIDATE CONSTRAINT |
 //! | `retries.rs` | that a retried statement ends, and the default isolation level |
+//! | `admission.rs` | which transactions an overloaded node delays |
 //! | `nodes.rs` | that rights and sequences reach other nodes, and statements with few requests |
 //! | `large_values.rs` | which statements read, copy and conflict over large values |
 //! | `publications.rs` | the operations that a stream has, and the record behind them |
@@ -18,6 +19,7 @@
 //! | `vectors.rs` | the worker and the searches of a vector index |
 //! | `vector_writers.rs` | the notes of its writers |
 
+mod admission;
 mod constraints;
 mod cursors;
 mod large_values;

@@ -18,6 +18,7 @@ use super::machine::{Allocation, Ask};
 use super::marks::{MOST_MARKS, MarkService, MarksRequest, TimeMarks};
 use super::service::OracleService;
 use crate::TxnId;
+use crate::admission::waiting;
 use crate::error::{Error, Result};
 use crate::participant::Ids;
 use crate::service::{Caller, Peers};
@@ -318,7 +319,7 @@ impl OracleClient {
         if let Some(allocation) = self.service().serve_now(&ask_for(std::iter::once(want))) {
             return Ok(allocation);
         }
-        let answer = self.enqueue(want);
+        let answer = waiting(self.enqueue(want), || self.shared.caller.wait_for_leader());
         answer.await.unwrap_or(Err(Error::Unavailable(Some(ORACLE_RANGE))))
     }
 

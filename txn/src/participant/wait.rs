@@ -2,6 +2,7 @@
 
 use super::service::{Halt, Participant};
 use super::state::Signal;
+use crate::admission::{Wait, waiting};
 use crate::api::Reply;
 use crate::lock::Ticket;
 use tokio::sync::oneshot;
@@ -20,7 +21,7 @@ impl<'a> Waiting<'a> {
 
     /// Waits until the ticket is woken. A lock is then granted; after any other wait the caller must check again.
     pub async fn woken(mut self) -> Result<(), Halt> {
-        let signal = (&mut self.receiver).await;
+        let signal = waiting(&mut self.receiver, || Wait::Idle).await;
         self.outcome(signal)
     }
 

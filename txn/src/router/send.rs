@@ -2,6 +2,7 @@
 
 use super::cache::{Cache, Route};
 use super::directory::{DirectoryReply, DirectoryRequest, DirectoryService};
+use crate::admission::{Wait, waiting};
 use crate::api::{RangeRequest, Reply, Request};
 use crate::columns::ReadSpan;
 use crate::error::{Error, Result};
@@ -183,7 +184,7 @@ impl Router {
             if self.runtime().now() - start > UNAVAILABLE_AFTER || self.peers.is_over() {
                 return Err(Error::Unavailable(None));
             }
-            backoff.wait(self.runtime()).await;
+            waiting(pin!(backoff.wait(self.runtime())), || Wait::Idle).await;
         }
     }
 
@@ -385,7 +386,7 @@ impl Router {
         let deadline = call_deadline(&request.request) + replication_time(payload.len());
         let mut answer = pin!(transport.call(PeerId(node.0), Message { kind, payload: payload.into() }, deadline));
         loop {
-            match self.runtime().timeout(LEADER_CHECK, &mut answer).await {
+            match self.runtime().timeout(LEADER_CHECK, waiting(&mut answer, || self.peers.wait_for(node))).await {
                 Some(answer) => return answer,
                 None if self.is_led_elsewhere(request.range, node) => return Err(NetError::Deadline),
                 None => self.peers.store.seek_leader(request.range),

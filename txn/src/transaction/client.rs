@@ -6,6 +6,7 @@ use super::memory::WriteMemory;
 use super::named::Links;
 use super::observer::{Observer, Watch};
 use super::options::{First, Isolation, TxnOptions};
+use crate::admission::Admission;
 use crate::bulletin::Bulletin;
 use crate::coordinator::Coordinator;
 use crate::deadlock::{Detector, watch};
@@ -84,6 +85,7 @@ pub(super) struct Shared {
     /// The number of sessions so far.
     pub(super) sessions: AtomicU64,
     write_memory: Arc<WriteMemory>,
+    admission: Arc<Admission>,
     /// See [`Client::split_above`].
     pub(super) range_size: AtomicU64,
     pub(super) inline_row_size: AtomicU64,
@@ -122,6 +124,7 @@ impl Client {
         let incarnation = runtime.random_u64();
         participants.run_beside(incarnation);
         let tasks = Tasks::new(runtime.clone());
+        let admission = Arc::new(Admission::new(runtime.clone()));
         let peers = Peers { store: store.clone(), transport, runtime, tasks };
         let oracle = OracleService::new(node, peers.clone(), Arc::clone(&engine));
         let oracle = OracleClient::new(node, oracle, peers.clone());
@@ -161,6 +164,7 @@ impl Client {
             stale: Mutex::default(),
             sessions: AtomicU64::new(0),
             write_memory: Arc::new(WriteMemory::new(WRITE_MEMORY)),
+            admission,
             range_size: AtomicU64::new(RANGE_SIZE),
             inline_row_size: AtomicU64::new(super::INLINE_ROW_SIZE),
             scratch: scratch.map(Arc::new),
@@ -269,6 +273,12 @@ impl Client {
             First::Write => (oracle.read_id_to_write().await?, None),
             First::OnlyWrite => oracle.read_and_commit_id().await.map(|(reading, ids)| (reading, Some(ids)))?,
         })
+    }
+
+    /// The admission control of this gateway. Sessions ask it; the transactions of the node itself do not.
+    #[inline]
+    pub fn admission(&self) -> &Arc<Admission> {
+        &self.shared.admission
     }
 
     /// Runs `work` until it ends or the node closes.

@@ -13,6 +13,7 @@
 
 use super::handle::Transaction;
 use crate::Columns;
+use crate::admission::{Wait, waiting};
 use crate::api::{Blob, Reply, Request, TxnMeta};
 use crate::error::{Error, Result};
 use crate::participant::SHORT_WORK;
@@ -212,7 +213,8 @@ impl Transaction {
         }
         let router = self.client.router();
         scan.start_ranges(router);
-        let piece = scan.running.front_mut()?.pieces.recv();
+        let piece = std::pin::pin!(scan.running.front_mut()?.pieces.recv());
+        let piece = waiting(piece, || Wait::Idle);
         match self.lock_timeout {
             // The piece may be slow without waiting for a lock: the plain scan finds out.
             Some(limit) => router.runtime().timeout(limit, piece).await?,

@@ -3,6 +3,7 @@
 use super::handle::Transaction;
 use super::options::Isolation;
 use crate::TxnId;
+use crate::admission::{Wait, waiting};
 use crate::api::{LockClass, LockMode, LockTerms, LockWait, Read, ReadResult, Reply, Request};
 use crate::coordinator::unexpected;
 use crate::error::{Error, Result, RetryReason};
@@ -112,6 +113,7 @@ impl Transaction {
         self.note_use(route, false);
         let _timer = if locks { self.lock_timer() } else { None };
         let _waiting = if locks { self.link(Owner { attempt: self.attempt, start: self.start }) } else { None };
+        let answer = waiting(answer, move || if locks { Wait::Lock } else { Wait::Work });
         match self.lock_timeout.map(|limit| limit.saturating_sub(waited)) {
             None => Ok(answer.await),
             Some(limit) => self.client.router().runtime().timeout(limit, answer).await.ok_or(Error::LockTimeout),

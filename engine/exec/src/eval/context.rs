@@ -9,6 +9,7 @@ use crate::routine;
 use crate::sequence;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Expr;
+use quorate_txn::admission::{Wait, waiting};
 use quorate_txn::{Client, Reader, Transaction};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Value, interrupt};
@@ -130,7 +131,7 @@ impl Context<'_> {
         effects.nested.is_behind = true;
         self.fix_start().await?;
         self.txn.take_postponed().await?;
-        self.env.facts.runtime.sleep(time).await;
+        waiting(std::pin::pin!(self.env.facts.runtime.sleep(time)), || Wait::Idle).await;
         Ok(())
     }
 

@@ -82,6 +82,8 @@ pub enum Question {
     Memory,
     /// A list of [`SlotUse`]. Requires `Feature::Replication`.
     Slots,
+    /// A list of the sessions that wait for admission, each an `i32`. Requires `Feature::Health`.
+    Delayed,
 }
 
 /// A part of the memory of a node.
@@ -142,6 +144,7 @@ impl Monitor {
                 codec::encode(&contention)
             }
             Question::Slots => codec::encode(&self.slots.list()),
+            Question::Delayed => codec::encode(&client.admission().delayed_sessions()),
             Question::Shapes => codec::encode(&self.shapes.list()),
             Question::Tallies => codec::encode(&self.sessions.tallies()),
             Question::Slow => codec::encode(&self.history.slow.list()),

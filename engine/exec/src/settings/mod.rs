@@ -53,6 +53,8 @@ pub struct Derived {
     pub statement_timeout: u64,
     /// `lock_timeout` in milliseconds; 0 is none.
     pub lock_timeout: u64,
+    /// `admission_timeout` in milliseconds; 0 is none.
+    pub admission_timeout: u64,
     /// `max_staleness` in milliseconds; 0 is none.
     pub max_staleness: u64,
     /// `postpone_locks`
@@ -142,6 +144,7 @@ impl Settings {
                 escapes_bytea: false,
                 statement_timeout: 0,
                 lock_timeout: 0,
+                admission_timeout: 0,
                 max_staleness: 0,
                 postpones_locks: false,
                 idle_in_transaction_timeout: 0,
@@ -334,6 +337,7 @@ impl Settings {
             "extra_float_digits" => self.derived.style.float_digits = value.parse().unwrap_or(1),
             "statement_timeout" => self.derived.statement_timeout = milliseconds(&value),
             "max_staleness" => self.derived.max_staleness = milliseconds(&value),
+            "admission_timeout" => self.derived.admission_timeout = milliseconds(&value),
             "lock_timeout" => self.derived.lock_timeout = milliseconds(&value),
             "idle_in_transaction_session_timeout" => self.derived.idle_in_transaction_timeout = milliseconds(&value),
             "idle_session_timeout" => self.derived.idle_timeout = milliseconds(&value),

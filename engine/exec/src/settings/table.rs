@@ -176,6 +176,7 @@ const ALWAYS_ITERATIVE: &str = "Has no effect: a vector search always goes on un
 
 /// All settings, by name in lower case.
 pub const DEFINITIONS: &[Definition] = &[
+    define("admission_timeout", "0", Kind::Duration, "Sets how long an overloaded node may delay a new transaction."),
     report("application_name", "", Kind::Text, "Sets the application name to be reported in statistics and logs."),
     define("archive_mode", "off", Kind::Start, "Allows archiving of WAL files using archive_command."),
     define("array_nulls", "on", Kind::Bool, "Enable input of NULL elements in arrays.").only(&["on"]),

@@ -18,6 +18,7 @@ use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::{Histogram, NodeId, ReplicaRole, Role, Space};
 use quorate_txn::TxnId;
+use quorate_txn::admission::{Admission, Totals};
 use quorate_txn::history::holds;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -293,6 +294,15 @@ impl Metrics {
         self.by(Gauge, ["quorate_net_rtt_seconds", "peer"], "Round trip to another member.", trips);
     }
 
+    fn add_admission(&mut self, admission: &Admission) {
+        use MetricType::{Counter, Gauge};
+        let (queue, Totals { delayed, refused, waited }) = (admission.delayed_sessions().len(), admission.totals());
+        self.one(Gauge, "quorate_admission_queue", "New transactions that wait for admission.", queue as f64);
+        self.one(Counter, "quorate_admission_delays", "Transactions that had to wait for it.", delayed as f64);
+        self.one(Counter, "quorate_admission_wait_seconds", "Time spent in those waits.", waited.as_secs_f64());
+        self.one(Counter, "quorate_admission_refusals", "Waits that ended with 53000.", refused as f64);
+    }
+
     fn add_work(&mut self, inner: &Inner) {
         use MetricType::Counter;
         let work = inner.work();
@@ -403,6 +413,7 @@ impl Node {
             in_doubt as f64,
         );
         all.add_ranges(&readings);
+        all.add_admission(inner.running.client.admission());
         all.add_work(inner);
         all.add_machine(&readings);
         all.add_memory(inner);

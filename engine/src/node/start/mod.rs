@@ -209,6 +209,8 @@ pub(super) async fn start_release(
     if !founds {
         node.gateway.jobs.wake.notify_one();
     }
+    let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    node.limit_running(processors * quorate_txn::admission::SLOTS_PER_PROCESSOR);
     node.gateway.client.limit_writes(budget.transactions);
     node.gateway.memory.limit(budget.queries);
     node.gateway.plans.limit(budget.plans());

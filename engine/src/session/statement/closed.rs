@@ -9,7 +9,9 @@ use quorate_exec::catalog::store::descriptor_key;
 use quorate_exec::open_abandoned;
 use quorate_net::Backoff;
 use quorate_planner::catalog::TableId;
+use quorate_txn::admission::{Wait, waiting};
 use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait};
+use std::pin::pin;
 use std::time::Duration;
 
 /// The pauses between two polls of the table.
@@ -44,7 +46,7 @@ impl Session {
                 self.await_descriptor(table).await?;
                 look = waited + PATIENCE;
             }
-            runtime.sleep(pause.step()).await;
+            waiting(pin!(runtime.sleep(pause.step())), || Wait::Idle).await;
             pause = pause.after(1);
         }
         self.advance().await

@@ -23,6 +23,7 @@ use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, IsolationLevel, TransactionModes};
 use quorate_storage::Span;
+use quorate_txn::admission::{Ticket, Wait, waiting};
 use quorate_txn::{Isolation, Mark, StartId, Transaction};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,6 +52,8 @@ pub struct Block {
     pub now: i64,
     /// The transaction, from the first statement on.
     pub txn: Option<Transaction>,
+    /// Its admission, from the first statement that needs one. A running statement has it meanwhile.
+    pub(super) ticket: Option<Ticket>,
     /// The catalog that it sees.
     pub view: Option<Arc<CatalogView>>,
     /// The newest catalog, whose rights count, if the transaction sees an older one.
@@ -141,6 +144,7 @@ impl Session {
             as_of: modes.as_of,
             now: wall_to_pg(self.gateway.runtime.wall()),
             txn: None,
+            ticket: None,
             view: None,
             rights: None,
             rights_read: None,
@@ -299,7 +303,8 @@ impl Session {
                 txn.set_commit_protocol(protocol);
                 let (read_id, view) = (txn.read_id(), block.view.take().unwrap_or_default());
                 let _committing = txn.has_writes().then(|| self.job.commit(txn.progress()));
-                match txn.commit().await {
+                let committed = waiting(txn.commit(), || Wait::Idle).await;
+                match committed {
                     Ok(committed) => {
                         if let Some(changed_at) = committed.commit_id.filter(|_| txn.is_changing_catalog()) {
                             block.announce(&self.gateway.client, &view, changed_at).await;

@@ -2,6 +2,7 @@
 //!
 //! | file | job |
 //! |---|---|
+//! | `admit.rs` | delays a new transaction while the node is overloaded |
 //! | `begin.rs` | gives a statement its transaction and its S |
 //! | `block.rs` | opens, fails, commits and rolls back the open transaction |
 //! | `savepoint.rs` | SAVEPOINT, RELEASE and ROLLBACK TO |
@@ -17,6 +18,7 @@
 //! | `token.rs` | commit tokens, by which a client finds out how a COMMIT ended |
 //! | `commit_trace.rs` | SHOW COMMIT TRACE |
 
+mod admit;
 mod announce;
 pub(super) mod begin;
 pub(super) mod block;

@@ -9,6 +9,7 @@ use super::barrier::Holds;
 use super::hold::Hold;
 use super::key;
 use super::lasting::{self, Lasting};
+use crate::admission::{self, Wait};
 use crate::api::{Holding, LockWait};
 use crate::error::{Error, Result};
 use crate::lock::Owner;
@@ -467,6 +468,8 @@ impl Transaction {
     /// The result of a wait, or an error if it exceeds the transaction's lock time-out.
     pub(super) async fn in_time<T>(&self, waiting: impl Future<Output = Result<T>>) -> Result<T> {
         let _timer = self.lock_timer();
+        let waiting = std::pin::pin!(waiting);
+        let waiting = admission::waiting(waiting, || Wait::Lock);
         match self.lock_timeout {
             None => waiting.await,
             Some(limit) => {

@@ -38,8 +38,10 @@ async fn of_postgresql(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
         "pg_stat_activity" => {
             let wants_waits = asked.wants("wait_event") || asked.wants("wait_event_type");
             let waits = if wants_waits { Some(Waits::ask(env).await) } else { None };
+            let asks_delays = wants_waits && env.facts.state.client.version().has(quorate_storage::Feature::Health);
+            let delayed = if asks_delays { ask_all(env, Question::Delayed).await } else { Vec::new() };
             let all = ask_all(env, Question::Sessions).await;
-            filled(asked, env, (all, waits), sessions::activity)
+            filled(asked, env, (all, waits, delayed.into_iter().collect()), sessions::activity)
         }
         "pg_stat_ssl" => {
             let all = ask_all(env, Question::Sessions).await;

@@ -11,19 +11,24 @@ use quorate_txn::inspect::Locked;
 use quorate_types::Value;
 use quorate_types::named::base::lsn;
 use quorate_types::row::TableKey;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-pub fn activity(rows: &mut Rows<'_>, (sessions, waits): (Vec<(u64, SessionStatus)>, Option<Waits>)) {
+/// The sessions of all nodes, their locks, and those of them that wait for admission.
+type Sessions = (Vec<(u64, SessionStatus)>, Option<Waits>, BTreeSet<(u64, i32)>);
+
+pub fn activity(rows: &mut Rows<'_>, (sessions, waits, delayed): Sessions) {
     let (env, awaited) = (rows.env, waits.as_ref().map(awaited_locks).unwrap_or_default());
     let time = |time: Option<i64>| time.map_or(Value::Null, Value::Timestamptz);
     for (node, session) in sessions {
         let is_shown = may_see(env, session.role);
         let shown = |value: Value| if is_shown { value } else { Value::Null };
         let is_active = session.state == State::Active;
-        let wait = if is_active {
-            awaited.get(&session.pid).map(|lock| ("Lock", *lock))
-        } else {
+        let wait = if !is_active {
             Some(("Client", "ClientRead"))
+        } else if delayed.contains(&(node, session.pid)) {
+            Some(("IPC", "Admission"))
+        } else {
+            awaited.get(&session.pid).map(|lock| ("Lock", *lock))
         };
         let database = env.facts.catalog.database(DatabaseId(session.database));
         rows.push([

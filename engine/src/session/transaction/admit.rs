@@ -1,0 +1,92 @@
+//! Decides which statements wait for [admission](quorate_txn::admission).
+//!
+//! A transaction waits at its first statement that uses a table or calls a routine, and keeps its ticket to its end. These never wait:
+//!
+//! ```text
+//!   statements without a plan      COMMIT, COMMIT PREPARED, SET, FETCH, CANCEL JOB: they do not come here
+//!   queries of no table            health checks, system views, pg_cancel_backend, pg_advisory_unlock
+//!   sessions with advisory locks   others may be waiting for them
+//! ```
+//! Invariant: a session that waits for admission holds no lock.
+
+use crate::error::{Error, SqlState};
+use crate::session::cancel::unless_stopped;
+use crate::session::{ExecuteMode, Execution, Prepared, Session};
+use crate::sql::types::Value;
+use quorate_planner::plan::PlanBody;
+use quorate_txn::Transaction;
+use quorate_txn::admission::Ticket;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+impl Session {
+    /// Runs a statement that has a plan, once its transaction is admitted.
+    pub(in crate::session) async fn run_admitted(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        params: Vec<Value>,
+        mode: ExecuteMode,
+    ) -> Result<Execution, Error> {
+        let (admission, kept) = (self.gateway.client.admission(), self.block.as_mut().and_then(|it| it.ticket.take()));
+        let mut is_admitted = kept.is_some();
+        let mut ticket = kept.unwrap_or_else(|| Ticket::new(admission));
+        is_admitted = is_admitted || !admission.is_crowded() || self.admit(&mut ticket, prepared).await?;
+        let result = {
+            let attempts = pin!(self.run_attempts(prepared, params, mode));
+            ticket.run(attempts).await
+        };
+        if let Some(block) = self.block.as_mut().filter(|_| is_admitted) {
+            block.ticket = Some(ticket);
+        }
+        result
+    }
+
+    /// Lets a statement pass on a crowded node. Returns whether the rest of its transaction may pass too.
+    #[crate::boxed]
+    async fn admit(&mut self, ticket: &mut Ticket, prepared: &Prepared) -> Result<bool, Error> {
+        let is_failed = self.block.as_ref().is_some_and(|block| block.failed);
+        if is_failed || uses_no_data(prepared) {
+            ticket.exempt();
+            return Ok(false);
+        }
+        let txn = self.block.as_ref().and_then(|block| block.txn.as_ref());
+        if self.state.keeper.names() > 0 || txn.is_some_and(Transaction::has_writes) {
+            ticket.exempt();
+            return Ok(true);
+        }
+        if let Err(error) = self.wait_for_slot(ticket).await {
+            self.statement_failed(self.mark(), &error).await;
+            return Err(error);
+        }
+        // The analysis of the statement may have chosen an S, which has aged in the queue and would cause needless conflicts.
+        if self.block.as_ref().is_some_and(|block| block.txn.is_some() && block.can_import_snapshot()) {
+            self.drop_attempt().await;
+        }
+        Ok(true)
+    }
+
+    async fn wait_for_slot(&self, ticket: &mut Ticket) -> Result<(), Error> {
+        let limit = Some(self.settings.derived().admission_timeout).filter(|limit| *limit > 0);
+        let slot = ticket.wait_for_slot(self.process_id, limit.map(Duration::from_millis));
+        let admitted = pin!(async { if slot.await { Ok(()) } else { Err(overloaded()) } });
+        unless_stopped(&self.cancel, &self.gateway.runtime, &mut self.time_left(), admitted).await
+    }
+}
+
+/// Whether a statement only looks at the system, or computes by itself.
+fn uses_no_data(prepared: &Prepared) -> bool {
+    prepared.plans.lock().last().is_some_and(|planned| match planned.program.plan.body {
+        PlanBody::Query(_) => planned.gates.is_empty() && !planned.program.calls_routine(),
+        PlanBody::ShowNodes | PlanBody::ShowRanges { .. } => true,
+        _ => false,
+    })
+}
+
+fn overloaded() -> Error {
+    Error::new(SqlState::INSUFFICIENT_RESOURCES, "the node is overloaded")
+        .with_detail(
+            "The transaction has waited for admission longer than admission_timeout. The statement has not run.",
+        )
+        .with_hint("Try again after a pause, or on another node.")
+}

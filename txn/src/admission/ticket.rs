@@ -1,0 +1,139 @@
+//! The admission of one transaction, and the slots of its statements.
+
+use super::wait::observe;
+use super::{Admission, Wait};
+use quorate_net::runtime::Instant;
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+/// A transaction takes slots only for this long. Otherwise a few that never end could keep all new ones out.
+const COUNTED_FOR: Duration = Duration::from_secs(1);
+/// A statement that has computed for this long takes no more slots: it gives way to short ones, and must not keep them out.
+const LONG_STATEMENT: Duration = Duration::from_millis(10);
+/// The most that one poll adds to that, since it may only have been preempted.
+const LONGEST_POLL: Duration = Duration::from_millis(2);
+
+/// An open transaction, as admission control knows it.
+#[derive(Debug)]
+pub struct Ticket {
+    admission: Arc<Admission>,
+    /// Its number among the slots and in the queue, while it may be in either.
+    number: Option<u64>,
+    /// The end of the time in which it takes slots; `None` before its first one.
+    counted_until: Option<Instant>,
+    /// The time that the running statement has computed while the gateway was crowded.
+    computed: Duration,
+}
+
+impl Ticket {
+    /// The ticket of a new transaction. If the gateway [is crowded](Admission::is_crowded) with it, the transaction must
+    /// [wait for a slot](Ticket::wait_for_slot) or be [exempt](Ticket::exempt).
+    #[inline]
+    pub fn new(admission: &Arc<Admission>) -> Ticket {
+        admission.open.fetch_add(1, Ordering::Relaxed);
+        Ticket { admission: admission.clone(), number: None, counted_until: None, computed: Duration::ZERO }
+    }
+
+    /// Lets the transaction run without slots, so that those which skip the queue cannot starve it.
+    pub fn exempt(&mut self) {
+        self.counted_until = Some(self.admission.runtime.now());
+    }
+
+    /// Waits for the transaction's first slot. Returns `false` if that takes longer than `limit`.
+    #[crate::boxed]
+    pub async fn wait_for_slot(&mut self, session: i32, limit: Option<Duration>) -> bool {
+        let (admission, runtime) = (self.admission.clone(), self.admission.runtime.clone());
+        let (turn, needs_check) = {
+            let mut slots = admission.slots.lock();
+            let number = *self.number.insert(slots.next_number());
+            let turn = slots.ask(number, session, admission.limit(), runtime.now());
+            let needs_check = turn.is_some() && !std::mem::replace(&mut slots.is_checked, true);
+            (turn, needs_check)
+        };
+        if needs_check {
+            drop(runtime.spawn(admission.clone().check_expiry()));
+        }
+        let is_granted = match (turn, limit) {
+            (None, _) => true,
+            (Some(turn), None) => turn.await.is_ok(),
+            (Some(turn), Some(limit)) => runtime.timeout(limit, turn).await.is_some(),
+        };
+        if !is_granted {
+            admission.slots.lock().totals.refused += 1;
+            self.leave();
+            return false;
+        }
+        go_behind_ready_tasks().await;
+        true
+    }
+
+    /// Runs a statement of the transaction, which has a slot as long as it waits for work.
+    pub fn run<F: Future>(&mut self, mut statement: Pin<&mut F>) -> impl Future<Output = F::Output> {
+        self.computed = Duration::ZERO;
+        poll_fn(move |task| {
+            if self.number.is_none() && !self.admission.is_crowded() {
+                return statement.as_mut().poll(task);
+            }
+            self.poll_counted(statement.as_mut(), task)
+        })
+    }
+
+    #[cold]
+    fn poll_counted<F: Future>(&mut self, statement: Pin<&mut F>, task: &mut Context<'_>) -> Poll<F::Output> {
+        let began = self.admission.runtime.now();
+        let (polled, wait) = observe(|| statement.poll(task));
+        if polled.is_ready() {
+            self.leave();
+        } else {
+            self.begin_wait(wait, began);
+        }
+        polled
+    }
+
+    /// Takes, renews or frees the slot at the end of a poll that `began` then.
+    fn begin_wait(&mut self, wait: Wait, began: Instant) {
+        let now = self.admission.runtime.now();
+        self.computed += LONGEST_POLL.min(now - began);
+        let until = (now + wait.patience()).min(*self.counted_until.get_or_insert(now + COUNTED_FOR));
+        if until <= now || self.computed >= LONG_STATEMENT {
+            return self.leave();
+        }
+        let mut slots = self.admission.slots.lock();
+        let number = *self.number.get_or_insert_with(|| slots.next_number());
+        slots.take(number, until);
+    }
+
+    #[inline]
+    fn leave(&mut self) {
+        if let Some(number) = self.number.take() {
+            self.admission.slots.lock().leave(number, self.admission.limit(), self.admission.runtime.now());
+        }
+    }
+}
+
+impl Drop for Ticket {
+    #[inline]
+    fn drop(&mut self) {
+        self.leave();
+        self.admission.open.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// Puts the task at the end of its worker's queue. Statements that stand there have no slots, since they have not begun. But a new
+/// transaction that waits behind them with its slot makes the length of that queue count.
+async fn go_behind_ready_tasks() {
+    let mut has_yielded = false;
+    // Tokio may run a task that has called `yield_now` ahead of the others.
+    let yielding = poll_fn(|task| {
+        if std::mem::replace(&mut has_yielded, true) {
+            return Poll::Ready(());
+        }
+        task.waker().wake_by_ref();
+        Poll::Pending
+    });
+    yielding.await;
+}

@@ -1,0 +1,57 @@
+//! The reasons for which a statement waits.
+//!
+//! Code that waits says why with [`waiting`]. The reason reaches the statement's ticket through the thread, within the same poll, so
+//! the layers in between know nothing of it.
+
+use futures::FutureExt;
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::time::Duration;
+
+/// The reason of a wait. If a statement has several at once, the last one of this list counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Wait {
+    /// For a worker or a near node, which answer later the more statements run. This holds for every wait that names no reason.
+    Work,
+    /// For the answer to a request for a lock. Only the leader knows whether the request stands behind a holder.
+    Lock,
+    /// For something that fewer statements would not hasten: another transaction, a timer, a distant node, a long scan, or the
+    /// disks, which serve many commits as fast as one.
+    Idle,
+}
+
+impl Wait {
+    /// How long a statement keeps its slot in such a wait.
+    pub(super) const fn patience(self) -> Duration {
+        match self {
+            Wait::Work => Duration::from_millis(50),
+            Wait::Lock => Duration::from_millis(5),
+            Wait::Idle => Duration::ZERO,
+        }
+    }
+}
+
+thread_local! {
+    /// The reason so far, while a poll is [observed](observe).
+    static REASON: Cell<Option<Wait>> = const { Cell::new(None) };
+}
+
+/// Awaits `future`, and names the reason of its waits. `reason` is called only on a crowded gateway.
+pub fn waiting<F: Future + Unpin>(mut future: F, reason: impl Fn() -> Wait) -> impl Future<Output = F::Output> {
+    poll_fn(move |task| {
+        let polled = future.poll_unpin(task);
+        if polled.is_pending()
+            && let Some(other) = REASON.get()
+        {
+            REASON.set(Some(reason().max(other)));
+        }
+        polled
+    })
+}
+
+/// Runs one poll of a statement, and returns why it waits if it does.
+pub(super) fn observe<T>(poll: impl FnOnce() -> T) -> (T, Wait) {
+    let outer = REASON.replace(Some(Wait::Work));
+    let polled = poll();
+    (polled, REASON.replace(outer).unwrap_or(Wait::Work))
+}
