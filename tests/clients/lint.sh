@@ -10,7 +10,7 @@ mkdir -p "$tools"
 
 shellcheck --external-sources .ci/* ops/*.sh tests/{backup-*,compose,embed,migrate-tpcc,parts,planted,prometheus}.sh tests/console/*.sh \
   tests/clients/*.sh tests/clients/*/*.sh tests/released/{backup,binaries,flags,open,upgrade}.sh \
-  benches/{backup,changes,outgrow,panics,postgres,queries,replication,soak,vectors}.sh
+  benches/{backup,changes,outgrow,overload,panics,postgres,queries,replication,soak,vectors}.sh
 rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
 javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
