@@ -13,7 +13,7 @@ mod locks;
 mod merge;
 pub use blob::Blob;
 pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
-pub use locks::{Extent, Holding, KeepLocks, LockClass, LockTerms, ReservedSpan};
+pub use locks::{ClaimedLock, Extent, Holding, KeepLocks, LockClaim, LockClass, LockTerms, ReservedSpan};
 pub use merge::{MergeOffer, MergeProposal};
 pub use quorate_base::{LockMode, LockWait};
 
@@ -254,6 +254,12 @@ pub enum Request {
     /// Large values of rows that were read at this ID, each with its row's key. [`Reply::Rows`] has the first of them, until it is
     /// full. Known since `Feature::LargeValues`.
     LargeValues(TxnId, Vec<(Vec<u8>, Reference)>),
+    // From here on: known since `Feature::ReclaimedLocks`.
+    /// Takes back locks that were lost with their leader, and checks them as [`Request::Holds`] does. Answered by
+    /// [`Reply::Reclaimed`] or [`Reply::LocksLost`].
+    Reclaim(LockClaim),
+    /// Puts off the recovery of a vote while its coordinator waits for others. Unlike [`Request::Settle`], it aborts nothing.
+    KeepAlive(RecordKey),
 }
 
 /// Names a participant record: the smallest key of the attempt in the range when it was prepared, and the attempt.
@@ -475,7 +481,7 @@ pub enum Reply {
         /// The grant that identifies the transaction's locks in this range; `None` if nothing was locked.
         grant: Option<Grant>,
     },
-    /// The range has permanently lost locks that it had granted to the transaction.
+    /// The range does not know the transaction's grant. Its locks are lost, unless a [`Request::Reclaim`] succeeds.
     LocksLost,
     /// Answer to a [`Request::Reduce`]: one piece.
     Reduced {
@@ -499,6 +505,8 @@ pub enum Reply {
     /// A [`Reply::Locked`] for rows whose former holder may have committed at `after`, which is above S and above `newest`.
     /// Known since `Feature::LockRules`.
     LockedAfter { results: Vec<ReadResult>, newest: Option<TxnId>, grant: Option<Grant>, after: TxnId },
+    /// Answer to a [`Request::Reclaim`]: the new grant of the locks. Known since `Feature::ReclaimedLocks`.
+    Reclaimed(Grant),
 }
 
 impl Request {

@@ -14,8 +14,8 @@
 //!
 //! Invariant: no write commits at an ID at or below one that was promised to a reader of the same key.
 //! Invariant: a timer may start recovery; it never decides an outcome.
-//! Invariant: latches and read caches are lost with the leader, which is safe; a transaction that has lost a lock never
-//! commits.
+//! Invariant: latches and read caches are lost with the leader, which is safe; a transaction commits only if no rival
+//! has had one of its locks meanwhile.
 //! Invariant: a detached attempt is ended by the decision in its record, and by nothing else.
 //! Invariant: nothing in here knows SQL.
 

@@ -46,11 +46,13 @@ const _: () = {
 pub const VOTE_TIMEOUT: Duration = Duration::from_millis(1200);
 /// The time-out for the votes of a wide attempt, whose participants do not recover while its gateway announces it.
 pub const WIDE_VOTE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How much longer a transaction that can reclaim its locks waits for votes, in case a range is electing a leader.
+pub const ELECTION_WAIT: Duration = Duration::from_secs(5);
 /// Time-out of one call with requests for many ranges, after which they are sent one by one.
 pub const BATCH_CALL: Duration = Duration::from_secs(3);
 /// How often a coordinator that is busy with other ranges contacts its participants.
 pub const COORDINATOR_HEARTBEAT: Duration = Duration::from_secs(1);
-/// How often the coordinator of a paused commit contacts its participants.
+/// How often the coordinator of a paused commit, or of one that waits for an election, contacts its participants.
 pub const PAUSED_HEARTBEAT: Duration = Duration::from_millis(500);
 /// A participant that has voted starts recovery after this much silence, plus up to half as much jitter.
 pub const PREPARED_SILENCE: Duration = Duration::from_millis(1500);
@@ -66,6 +68,8 @@ pub const RECOVERY_ROUND: Duration = Duration::from_secs(2);
 
 const _: () = {
     assert!(shorter(VOTE_TIMEOUT, PREPARED_SILENCE), "a coordinator must give up before its participants recover");
+    assert!(fits(2, LONGEST_ELECTION, ELECTION_WAIT), "votes must outlast an election with a split vote");
+    assert!(shorter(RANGE_CALL, VOTE_TIMEOUT.saturating_add(ELECTION_WAIT)), "a lost vote must be sent again");
     assert!(fits(2, BATCH_CALL, WIDE_VOTE_TIMEOUT), "a lost call must leave time for single ones");
     assert!(fits(2, GATEWAY_HEARTBEAT, PREPARED_SILENCE), "a wide attempt must be announced before it is due");
     assert!(shorter(COORDINATOR_HEARTBEAT, PREPARED_SILENCE), "a busy coordinator must not look dead");

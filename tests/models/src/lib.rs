@@ -14,6 +14,7 @@
 //!   witness       an S that the oracle's leader chooses when a request arrives, while it is deposed
 //!   drawn         a commit whose ID the range's leader draws, for each copy of the request
 //!   followers     a read of a follower under a promise of the whole range, a write, a new leader
+//!   reclaim       locks that are reclaimed from a later leader, beside rivals, revocations and deposed leaders that run on
 //! ```
 //! Simulation draws executions; a model visits all of them, within bounds that each chapter names. Nothing is a message
 //! queue: a message that was sent may arrive at any time, any number of times or never, and what has been sent follows
@@ -42,6 +43,7 @@ pub mod in_place;
 pub mod leases;
 pub mod marks;
 pub mod merges;
+pub mod reclaim;
 pub mod registers;
 mod tests;
 pub mod three_phase;

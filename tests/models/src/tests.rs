@@ -347,3 +347,23 @@ fn follower_reads_need_each_of_their_rules() {
         violates(&format!("{mutant:?}"), "the read sees every commit up to S", steps, Followers(Some(mutant)));
     }
 }
+
+#[test]
+fn reclaimed_locks_need_each_of_their_rules() {
+    use crate::reclaim::{Mutant, Reclaim};
+    holds("reclaim", Reclaim(None));
+    for (mutant, steps) in [
+        (Mutant::RevocationUnlogged, 5),
+        (Mutant::AnyEarlierLeader, 5),
+        (Mutant::LocksUnnoted, 5),
+        (Mutant::WritesUnnoted, 4),
+        (Mutant::ClaimsUnnoted, 6),
+        (Mutant::StatedInMidTerm, 6),
+        (Mutant::KeptByOlderVersion, 5),
+        (Mutant::GrantKept, 6),
+        (Mutant::ClaimUnconfirmed, 5),
+        (Mutant::UsesLeftBehind, 5),
+    ] {
+        violates(&format!("{mutant:?}"), "no rival comes between a lock and its commit", steps, Reclaim(Some(mutant)));
+    }
+}

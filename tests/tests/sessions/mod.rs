@@ -8,6 +8,7 @@
 //! | `rows.rs` | row locks, upserts, foreign keys and exclusion constraints beside other writers |
 //! | `constraints.rs` | the writers that constraints wait for, and yield to |
 //! | `lock_order.rs` | the order of the holders of a row; savepoints and prepared transactions |
+//! | `lost_leaders.rs` | the row locks that are reclaimed after a crash, and those that stay lost |
 //! | `schema_changes.rs` | changes of the catalog beside writers, and beside each other |
 //! | `migrations.rs` | open transactions and prepared statements beside new objects, RESTART and VALIDATE CONSTRAINT |
 //! | `retries.rs` | that a retried statement ends, and the default isolation level |
@@ -26,6 +27,7 @@ mod large_values;
 mod lock_order;
 mod locked_rows;
 mod locks;
+mod lost_leaders;
 mod migrations;
 mod nodes;
 mod publications;

@@ -450,8 +450,8 @@ fn a_cluster_comes_to_a_new_version_node_by_node() {
     });
 }
 
-/// Row `n` is locked at the level `n % 3`. Splits and planned hand-overs leave every lock where it was; a crash takes it
-/// away, and its holder learns that at COMMIT.
+/// Row `n` is locked at the level `n % 3`. Splits and planned hand-overs leave every lock where it was; a rival takes it
+/// after a crash, and its holder learns that at COMMIT.
 #[test]
 fn a_lock_outlives_hand_overs_and_splits_and_who_loses_it_cannot_commit() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
@@ -498,6 +498,9 @@ fn a_lock_outlives_hand_overs_and_splits_and_who_loses_it_cannot_commit() {
         }
         assert_eq!(leader().await, 3);
         world.crash(2).await;
+        for row in 1..=3 {
+            assert_eq!(try_lock(row, "UPDATE").await, Ok(0));
+        }
         for tx in lost {
             let error = tx.commit().await.unwrap_err().to_string();
             assert!(error.contains("40001: could not serialize access because a lock was lost"), "{error}");

@@ -1,7 +1,8 @@
 //! The locks that requests ask for, and that commits rely on.
 
-use crate::Attempt;
+use super::LockMode;
 use crate::lock::Grant;
+use crate::{Attempt, StartId, TxnId};
 use bincode::{Decode, Encode};
 
 /// The volatile locks of an attempt in one range, as they were granted.
@@ -11,6 +12,30 @@ pub struct Holding {
     pub owner: Attempt,
     /// The identifier that the range gave to these locks.
     pub grant: Grant,
+}
+
+/// A transaction's claim to the locks that an earlier leader of a range has granted. Known since `Feature::ReclaimedLocks`.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct LockClaim {
+    pub holding: Holding,
+    /// The transaction's age.
+    pub start: StartId,
+    /// All that it relies on in the range, in the order of their requests.
+    pub locks: Vec<ClaimedLock>,
+    /// The ID at which it is about to commit, and above which the next holders must; 0 if it has none.
+    pub commit_id: TxnId,
+    /// Whether the attempt has voted as a detached one, whose locks the range stores.
+    pub is_detached: bool,
+}
+
+/// One lock of a [`LockClaim`].
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ClaimedLock {
+    pub key: Vec<u8>,
+    pub mode: LockMode,
+    pub terms: LockTerms,
+    /// The order of the request that took it.
+    pub order: u32,
 }
 
 /// All keys from the first to the last, of which a large commit writes some: in place, or as intents behind the first.

@@ -41,8 +41,8 @@ const MOST_TOGETHER: usize = 64;
 
 impl Coordinator {
     /// Commits at `commit_id` over the ranges of `prepares`; all reads of other ranges are already promised at that ID.
-    /// The participants in `holdings` (by part key) also check that they still hold these locks. If the ID was too low,
-    /// the attempt's remaining votes are returned with the decision.
+    /// The participants in `holdings` (by part key) also check that they still hold these locks. If the ID was too low
+    /// or locks were lost, the attempt's remaining votes are returned with the decision.
     ///
     /// # Errors
     /// [`Error::Ambiguous`] when a participant cannot be reached.
@@ -51,7 +51,7 @@ impl Coordinator {
         attempt: Attempt,
         mut prepares: Vec<(Arc<Route>, Prepare)>,
         holdings: &BTreeMap<Vec<u8>, Holding>,
-        commit_id: TxnId,
+        (commit_id, outlasts_election): (TxnId, bool),
         recorder: &Recorder,
     ) -> Result<(Decision, Option<Refused>)> {
         let participants: Vec<Vec<u8>> = prepares.iter().map(|(_, prepare)| prepare.part_key.clone()).collect();
@@ -65,7 +65,8 @@ impl Coordinator {
             None => Request::PrepareFast(prepare),
         };
         let keys = prepares.iter().map(|(_, prepare)| prepare.writes.len()).sum::<usize>();
-        let votes = self.votes(&prepares, (Phase::PrepareFast, Patience::shortest(keys)), make, recorder);
+        let patience = Patience::shortest(keys).with_election(outlasts_election);
+        let votes = self.votes(&prepares, (Phase::PrepareFast, patience), make, recorder);
         match if keys <= MOST_TOGETHER { self.router.together(votes).await } else { votes.await } {
             Ok(_) => {
                 self.pause_if_armed(attempt, &participants).await;
@@ -74,8 +75,8 @@ impl Coordinator {
             }
             Err(Refusal::No(abort)) => {
                 let refused = Refused { coordinator: self.clone(), attempt, participants };
-                let pushed = matches!(abort, Abort::Pushed { .. });
-                Ok((Decision::Aborted(abort), pushed.then_some(refused)))
+                let may_go_on = matches!(abort, Abort::Pushed { .. } | Abort::Conflict(RetryReason::LocksLost));
+                Ok((Decision::Aborted(abort), may_go_on.then_some(refused)))
             }
             Err(Refusal::Open(_)) if planted("fast-aborted-unasked") => {
                 self.spread(attempt, participants, None);

@@ -31,7 +31,8 @@
 //! Only the acceptors' records name all participants. Any other participant recovers by asking the acceptors, and may
 //! forget a commit as soon as they know it.
 //!
-//! An attempt whose votes may take longer than usual (`patience`) is marked `foreign_reads` as well.
+//! An attempt whose votes may take longer than usual (`patience`) is marked `foreign_reads` as well. So is one that relies
+//! on its locks, which only its coordinator checks (`locks`).
 //!
 //! Invariant: PreCommit is sent only after every participant has voted yes and all reads were refreshed at C.
 //! Invariant: COMMIT or ABORT is told to a client only when a quorum of PRECOMMIT / PREABORT, a decided register, or a
@@ -42,6 +43,7 @@ mod arbiter;
 mod atomic;
 mod detached;
 mod fast;
+mod locks;
 mod outcome;
 mod patience;
 mod pause;
@@ -51,6 +53,7 @@ mod three_phase;
 mod votes;
 
 pub(crate) use fast::Refused;
+pub(crate) use locks::{Claimant, Held};
 pub(crate) use outcome::unexpected;
 pub use outcome::{Abort, Coordinator};
 pub use patience::Patience;

@@ -2,7 +2,7 @@
 
 use super::patience::{Misses, Patience};
 use super::pause::CommitPause;
-use crate::api::{Holding, RecordKey, Register, RegisterState, Reply, Request, TxnMeta};
+use crate::api::{RecordKey, Register, RegisterState, Reply, Request, TxnMeta};
 use crate::commit::is_wide;
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::OracleClient;
@@ -11,7 +11,7 @@ use crate::trace::{Phase, Recorder};
 use crate::{Attempt, ReadSpan, TxnId, TxnStatus};
 use futures::future::{FutureExt, join_all, try_join_all};
 use quorate_net::{Backoff, Runtime};
-use quorate_storage::{Feature, Span};
+use quorate_storage::Feature;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -130,34 +130,6 @@ impl Coordinator {
             }
         }
         Ok(true)
-    }
-
-    /// Checks that the ranges of these spans still held the locks that they granted, at some moment after this call
-    /// began.
-    ///
-    /// # Errors
-    /// [`RetryReason::LocksLost`]; [`Error::Unavailable`] when a range is away.
-    pub(crate) async fn ask_for_locks(&self, locks: &[(Span, Holding)]) -> Result<()> {
-        let ask = |(span, holding): &(Span, Holding)| {
-            let (mut span, holding) = (span.clone(), *holding);
-            async move {
-                while span.start < span.end {
-                    let make = || Request::Holds { key: span.start.clone(), holding };
-                    let route = self.router.locate(&span.start).await?;
-                    match self.router.send(&route, make).await.answer {
-                        // After a split, the other half holds some of the locks. The answer covers only the keys of
-                        // this route, even if the range has absorbed more since.
-                        Answer::Reply(Reply::Ok) => span.start.clone_from(&route.descriptor.span.end),
-                        Answer::Reply(Reply::LocksLost) => return Err(Error::Retry(RetryReason::LocksLost)),
-                        Answer::Reply(other) => return Err(unexpected(&other)),
-                        Answer::Moved => {}
-                        Answer::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
-                    }
-                }
-                Ok(())
-            }
-        };
-        try_join_all(locks.iter().map(ask)).await.map(drop)
     }
 
     /// Sends a request to a register; `None` if the range cannot be reached or answered something else.

@@ -19,12 +19,19 @@ const KEYS_IN_TIME: usize = 4096;
 pub struct Patience {
     keys: usize,
     doublings: u32,
+    /// Whether the coordinator waits on after it, until a range that has lost its leader would have another.
+    pub(super) outlasts_election: bool,
 }
 
 impl Patience {
     /// The time-out of an attempt that is not announced.
     pub(super) fn shortest(keys: usize) -> Patience {
-        Patience { keys, doublings: 0 }
+        Patience { keys, ..Patience::default() }
+    }
+
+    /// The same time-out, followed by the wait for an election if `outlasts_election`.
+    pub(crate) fn with_election(self, outlasts_election: bool) -> Patience {
+        Patience { outlasts_election, ..self }
     }
 
     /// Whether participants would take the coordinator for dead unless the attempt is announced.
@@ -51,7 +58,7 @@ impl Misses {
     pub fn patience(&self, keys: usize) -> Patience {
         let by_size = (keys / KEYS_IN_TIME).checked_ilog2().unwrap_or(0);
         let learned = self.0.lock().filter(|missed| keys >= missed.keys / 2).map_or(0, |missed| missed.doublings);
-        Patience { keys, doublings: by_size.max(learned).min(MOST_DOUBLINGS) }
+        Patience { doublings: by_size.max(learned).min(MOST_DOUBLINGS), ..Patience::shortest(keys) }
     }
 
     pub fn missed(&self, patience: Patience) {

@@ -1,6 +1,7 @@
 //! The coordinator's part of three-phase commit, from the first CanCommit to the client's answer.
 
 use super::arbiter::enlisting;
+use super::locks::Claimant;
 use super::outcome::{Abort, Coordinator, Heard};
 use super::patience::Patience;
 use super::terminate::Members;
@@ -9,6 +10,7 @@ use super::votes::Refusal;
 use crate::api::{Holding, Prepare, RecordKey, Register, Request, TxnMeta};
 use crate::commit::{Survey, Value, choose_acceptors};
 use crate::error::{Error, Result, RetryReason};
+use crate::lock::TakenLocks;
 use crate::oracle::CommitIds;
 use crate::router::Route;
 use crate::timing::COORDINATOR_HEARTBEAT;
@@ -48,6 +50,7 @@ pub struct Plan {
     above: TxnId,
     /// Locks that the transaction must still have.
     locks: Vec<(Span, Holding)>,
+    taken: TakenLocks,
 }
 
 /// The ways in which an attempt differs from an ordinary one.
@@ -131,6 +134,7 @@ impl Plan {
             drawn,
             above: meta.read_id,
             locks,
+            taken: TakenLocks::default(),
         }
     }
 
@@ -138,6 +142,15 @@ impl Plan {
     #[must_use]
     pub fn holding(self, locks: Vec<(Span, Holding)>, former: TxnId) -> Plan {
         Plan { locks, above: self.above.max(former), ..self }
+    }
+
+    /// Adds the list from which lost locks are reclaimed. If the transaction `relies` on its locks, recovery does not commit it.
+    #[must_use]
+    pub(crate) fn reclaiming(mut self, taken: TakenLocks, relies: bool) -> Plan {
+        for (_, prepare) in &mut self.prepares {
+            prepare.foreign_reads |= relies;
+        }
+        Plan { taken, ..self }
     }
 
     /// Adds a commit ID that was allocated together with the attempt's S.
@@ -245,7 +258,9 @@ impl Coordinator {
             recorder.note(at, Event::Refreshed { spans, valid: matches!(refreshed, Ok(true)) });
         }
         if !plan.locks.is_empty() {
-            self.with_signs_of_life(plan, self.ask_for_locks(&plan.locks)).await.map_err(aborted)?;
+            let is_detached = plan.prepares.iter().any(|(_, prepare)| prepare.detached.is_some());
+            let claimant = Claimant { taken: &plan.taken, commit_id: ids.commit_id, is_detached };
+            self.with_signs_of_life(plan, self.ask_for_locks(&plan.locks, Some(claimant))).await.map_err(aborted)?;
         }
         match refreshed {
             _ if planted("commit-unrefreshed") => Ok(ids.commit_id),

@@ -2,9 +2,10 @@
 
 use super::outcome::{Abort, Coordinator};
 use super::patience::Patience;
-use crate::api::{Prepare, RegisterState, Reply, Request};
+use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request};
 use crate::error::RetryReason;
 use crate::router::{Answer, Delivery, Route};
+use crate::timing::{ELECTION_WAIT, PAUSED_HEARTBEAT};
 use crate::trace::{Phase, Recorder};
 use crate::{Attempt, TxnId};
 use futures::future::try_join_all;
@@ -13,7 +14,9 @@ use quorate_storage::RangeDescriptor;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::Siblings;
 use std::collections::BTreeSet;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The reason why voting failed.
 pub(super) enum Refusal {
@@ -44,17 +47,42 @@ impl Coordinator {
             recorder.answered(at, phase, (route.descriptor.id, &prepare.part_key), &delivery);
             vote_in(delivery, prepare)
         };
-        let (began, timeout) = (self.runtime().now(), patience.timeout(false));
+        let began = self.runtime().now();
         // Votes of three-phase commit are large, or go to ranges that may not answer: they travel alone.
         if phase == Phase::PrepareFast && self.router.share_a_call(prepares.iter().map(|(route, _)| &**route)) {
-            let votes = Box::pin(self.ask_by_node(prepares, phase, make, recorder));
-            return self.greatest_bound(self.runtime().timeout(timeout, votes).await, prepares, patience, began);
+            let mut votes = Box::pin(self.ask_by_node(prepares, phase, make, recorder));
+            let votes = self.in_time(votes.as_mut(), prepares, patience).await;
+            return self.greatest_bound(votes, prepares, patience, began);
         }
         // Send the remote prepares first, so that local evaluation does not delay them.
         let (here, away): (Vec<_>, Vec<_>) =
             prepares.iter().partition(|(route, _)| self.router.is_local(route.descriptor.id));
-        let votes = try_join_all(away.into_iter().chain(here).map(vote));
-        self.greatest_bound(self.runtime().timeout(timeout, votes).await, prepares, patience, began)
+        let votes = pin!(try_join_all(away.into_iter().chain(here).map(vote)));
+        self.greatest_bound(self.in_time(votes, prepares, patience).await, prepares, patience, began)
+    }
+
+    /// Waits for the votes as long as `patience` allows. Beyond its time-out, it keeps the participants from beginning recovery.
+    async fn in_time<F: Future>(
+        &self,
+        mut votes: Pin<&mut F>,
+        prepares: &[(Arc<Route>, Prepare)],
+        patience: Patience,
+    ) -> Option<F::Output> {
+        let mut wait = patience.timeout(false);
+        let mut left = if patience.outlasts_election { ELECTION_WAIT } else { Duration::ZERO };
+        loop {
+            if let Some(votes) = self.runtime().timeout(wait, votes.as_mut()).await {
+                return Some(votes);
+            }
+            (wait, left) = (PAUSED_HEARTBEAT, left.checked_sub(PAUSED_HEARTBEAT)?);
+            for (route, prepare) in prepares {
+                let record = RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt };
+                let (router, route) = (Arc::clone(&self.router), Arc::clone(route));
+                self.router.tasks().spawn(async move {
+                    router.runtime().timeout(wait, router.send(&route, || Request::KeepAlive(record.clone()))).await;
+                });
+            }
+        }
     }
 
     /// Like `votes`, for the CanCommit of a wide attempt.

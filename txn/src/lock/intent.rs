@@ -208,6 +208,13 @@ impl Intents {
         }
     }
 
+    /// Notes the new span of a holder's stored locks.
+    pub fn cover_locks(&mut self, record: &RecordKey, span: Span) {
+        if let Some(holder) = self.by_record.get(record).and_then(|id| self.holders.get_mut(id)) {
+            holder.locked = Some(span);
+        }
+    }
+
     /// Notes the outcome that the register now holds.
     pub fn decide(&mut self, record: &RecordKey, state: RegisterState, commit_id: Option<TxnId>) {
         if let Some(holder) = self.by_record.get(record).and_then(|id| self.holders.get_mut(id)) {

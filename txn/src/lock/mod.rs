@@ -7,7 +7,10 @@
 //!  locks        key -> holders and queue (four modes)           until the transaction ends; only here, but handed on
 //!  former       key -> commit ID of its last holder             the next holder needs C above it
 //!  recent       key -> newest commit ID                         answers "changed since?" without the engine
+//!  unclaimed    key -> its users since the last leader's crash  until that leader's holders have ended
 //! ```
+//! The gateway lists the locks of a transaction too (`taken`), to reclaim them from the next leader.
+//!
 //! Readers take no latch: a read at S enters the read cache, after which no write can commit at or below S, and needs to
 //! wait only for a write at or below S that is in flight at that moment (a latch or an intent).
 //!
@@ -26,6 +29,8 @@ mod latch;
 mod queue;
 mod recent;
 mod reservation;
+mod taken;
+mod unclaimed;
 mod volatile;
 
 use crate::Attempt;
@@ -41,6 +46,8 @@ pub use latch::{Latch, Latches, Proposed};
 pub use queue::LockSpec;
 pub use recent::{Change, Recent};
 pub use reservation::Reservation;
+pub use taken::TakenLocks;
+pub use unclaimed::{KeyUse, LiveGrants, Unclaimed};
 pub use volatile::{Grant, LockTable, Owner, Travelling, Wake};
 
 /// Bounds for a map by key.

@@ -11,8 +11,8 @@
 //! Invariant: no lock is granted while another attempt holds one that conflicts.
 //! Invariant: an attempt is in the queue of at most one key per ticket, and in no queue of a key it holds in that mode.
 
-use super::Ticket;
 use super::queue::{Hold, LockQueue, LockSpec, Waiter};
+use super::{LiveGrants, Ticket};
 use crate::api::{Holding, KeepLocks, LockClass, LockMode, LockTerms};
 use crate::{Attempt, StartId};
 use bincode::{Decode, Encode};
@@ -43,6 +43,11 @@ pub struct Travelling {
 }
 
 impl Travelling {
+    /// The grant under which they stay known.
+    pub fn grant(&self) -> Grant {
+        self.grant
+    }
+
     /// The span from the first to the last of its keys and `key`.
     pub fn span_with(&self, key: &[u8]) -> Span {
         let keys = || self.holds.iter().map(|(key, ..)| key.as_slice());
@@ -108,18 +113,25 @@ impl LockTable {
             return true;
         }
         if !entry.knows(owner.attempt) {
-            let last = &mut self.last;
-            let known = self.attempts.entry(owner.attempt).or_insert_with(|| {
-                last.number += 1;
-                Known { owner, grant: *last, keys: Vec::new() }
-            });
-            known.keys.push(key.to_vec());
+            enrol(&mut self.attempts, &mut self.last, owner).keys.push(key.to_vec());
         }
         let granted = entry.enter(wanted, ticket);
         if !granted {
             self.waiting.insert(ticket, key.to_vec());
         }
         granted
+    }
+
+    /// The grant of an attempt, which is issued now if it has none.
+    pub fn enrol(&mut self, owner: Owner) -> Grant {
+        enrol(&mut self.attempts, &mut self.last, owner).grant
+    }
+
+    /// The grants that stay live if those of these attempts are revoked.
+    pub fn live_grants(&self, revoked: &[Attempt]) -> LiveGrants {
+        let revoked: BTreeSet<&Attempt> = revoked.iter().collect();
+        let live = self.attempts.iter().filter(|(attempt, _)| !revoked.contains(attempt));
+        LiveGrants { newest: self.last, held: live.map(|(_, known)| known.grant).collect() }
     }
 
     /// Whether a request would have to wait.
@@ -386,6 +398,14 @@ impl LockTable {
             self.keys.remove(key);
         }
     }
+}
+
+/// The entry of `owner`; a new one gets the grant after `last`.
+fn enrol<'a>(attempts: &'a mut BTreeMap<Attempt, Known>, last: &mut Grant, owner: Owner) -> &'a mut Known {
+    attempts.entry(owner.attempt).or_insert_with(|| {
+        last.number += 1;
+        Known { owner, grant: *last, keys: Vec::new() }
+    })
 }
 
 /// Grants a key to the waiters that can have it. Returns whether no holder or waiter is left.

@@ -5,7 +5,7 @@
 //! | promises to readers | a floor at an ID drawn after the seal; every bound that was ever granted there has been handed out by then |
 //! | recent writes | a note that anything in its span may have changed up to that ID |
 //! | floors of collection | raised before the seal, when this range may still decline |
-//! | locks that it had lost | the locks of the same grants are given up here too |
+//! | locks that it had lost | the locks of the same grants are given up here too, and none of its keys can be reclaimed |
 //!
 //! Afterwards the leader asks all members whether the entry is durable in their engines, and then lets the range split again.
 
@@ -14,9 +14,10 @@ use super::registry::Participants;
 use super::service::{Halt, Participant};
 use super::start::FLOOR;
 use super::state::{Floors, State};
-use crate::TxnId;
-use crate::api::{MergeOffer, MergeProposal, Reply, Request};
+use crate::api::{Extent, LockMode, MergeOffer, MergeProposal, Reply, Request};
+use crate::lock::KeyUse;
 use crate::mvcc::EntryBatch;
+use crate::{StartId, TxnId};
 use async_trait::async_trait;
 use quorate_net::Backoff;
 use quorate_storage::mutation::planted;
@@ -96,6 +97,7 @@ impl Participant {
         let floor = fresh.max(self.state.lock().floor);
         let mut batch = EntryBatch { guards: Vec::new(), ops: content };
         batch.put(Keyspace::Local, keys::local_key(self.range, FLOOR), floor.0.to_be_bytes().to_vec());
+        self.revoke_shared(&mut batch);
         let (span, generation) = (sealed.span.clone(), view.descriptor.absorb(&sealed).generation);
         let entry = Entry::new(view.descriptor.generation, batch);
         let entry = Entry { admin: Some(Admin::Absorb(sealed)), latched: Some(latched), ..entry };
@@ -145,6 +147,8 @@ impl State {
             self.floor = self.floor.max(floor);
             self.saw(floor);
         }
+        // The absorbed range may have had rivals of a grant that both halves of a split knew.
+        self.unclaimed.note_span(&span, KeyUse::new(StartId::default(), LockMode::Update, Extent::WHOLE));
         if !planted("recent-kept") {
             self.recent.wrote_in(span, floor);
         }

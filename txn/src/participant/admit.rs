@@ -2,8 +2,8 @@
 
 use super::registers::superseded_latch;
 use super::state::{RAISING, State, WHOLE_RANGE};
-use crate::api::{Base, LockClass, LockTerms, Prepare, Read, TxnMeta, Write};
-use crate::lock::{self, Change, Holder, Latch, LockSpec, Own, Reservation};
+use crate::api::{Base, Extent, LockClass, LockMode, LockTerms, Prepare, Read, TxnMeta, Write};
+use crate::lock::{self, Change, Holder, KeyUse, Latch, LockSpec, Own, Reservation};
 use crate::mvcc::Unresolved;
 use crate::{Attempt, ImpliedLock, ReadSpan, TxnId};
 use quorate_storage::Span;
@@ -198,6 +198,7 @@ impl State {
         }
         if let Some(lock) = implied {
             self.former.note(&read.span, lock, id, meta.attempt);
+            self.unclaimed.note_span(&read.span, KeyUse::new(meta.start, lock.mode, lock.terms.extent));
         }
         Ok(())
     }
@@ -375,6 +376,9 @@ impl State {
         self.saw(meta.read_id);
         let at = TxnId(self.max_seen.max(self.floor).0 + 1);
         self.latch(prepare, record, at);
+        if self.unclaimed.is_open() {
+            self.unclaimed.note_span(&keys.span(), KeyUse::new(meta.start, LockMode::NoKeyUpdate, Extent::WHOLE));
+        }
         self.latches.take_block(record.to_vec(), keys.clone(), Latch { attempt: meta.attempt, at, claim: false });
         Ok(at)
     }
@@ -410,6 +414,13 @@ impl State {
         }
         for write in &prepare.writes {
             self.latches.take(write.key.clone(), latch);
+        }
+        if self.unclaimed.is_open() {
+            for Write { key, value, base } in &prepare.writes {
+                let is_exclusive = value.is_none() || matches!(base, Base::Unshared(_));
+                let mode = if is_exclusive { LockMode::Update } else { LockMode::NoKeyUpdate };
+                self.unclaimed.note(key, KeyUse::new(prepare.meta.start, mode, Extent::WHOLE));
+            }
         }
     }
 
@@ -451,7 +462,8 @@ impl State {
         if attempt.birth < self.raising.attempts { Err(Block::Busy(RAISING.to_vec())) } else { Ok(()) }
     }
 
-    fn not_frozen(&self) -> Result<(), Block> {
+    /// Checks that no split, merge or hand-over is in progress.
+    pub fn not_frozen(&self) -> Result<(), Block> {
         if self.frozen { Err(Block::Busy(WHOLE_RANGE.to_vec())) } else { Ok(()) }
     }
 }

@@ -116,6 +116,11 @@ impl Gateways {
         lives && !heard.is_some_and(|heard| heard.is_over(attempt))
     }
 
+    /// Whether the attempt's gateway has reported that it no longer relies on any lock.
+    pub(super) fn has_ended(&self, attempt: Attempt) -> bool {
+        self.heard.lock().get(&(attempt.gateway, attempt.incarnation)).is_some_and(|heard| heard.is_over(attempt))
+    }
+
     /// Whether the attempt's gateway, which may be this node's, was heard from recently and has not reported the
     /// attempt as ended. This also applies to intents, which outlive their gateway's process.
     pub(super) fn is_at_work(&self, attempt: Attempt) -> bool {

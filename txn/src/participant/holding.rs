@@ -4,12 +4,12 @@
 //!   planned hand-over   nothing is locked any more ─► LOCKS := table ─► another node leads ─► takes the table, deletes LOCKS
 //!                                                                   └─► no successor in time: deletes LOCKS, goes on
 //!   split               the entry writes LOCKS for the right half, whose first leader takes it; the left half keeps its own
-//!   crash               the next leader finds no LOCKS, and begins with an empty table
+//!   crash               the next leader finds no LOCKS, and begins with an empty table; see `reclaim.rs`
 //! ```
 //! LOCKS is part of the range's replicated state, so the next leader has it, and it exists only while no leader has
-//! served since it was written. A lost lock stays lost: a transaction names the [grant](crate::lock::Grant) of its
+//! served since it was written. No loss goes unnoticed: a transaction names the [grant](crate::lock::Grant) of its
 //! locks in later lock requests and in its commit, and a range that does not know the grant refuses both. Others may
-//! hold the rows by then.
+//! have held the rows by then.
 //!
 //! A commit checks its locks in each range where it has any: with the prepare if it writes there, otherwise by a
 //! separate [`Request::Holds`] after its commit ID was drawn. So a transaction that gets a lock after that check, from
@@ -126,21 +126,23 @@ impl Participant {
         self.state.lock().locks.exceeds(MOST_BYTES / 2)
     }
 
-    /// The write that leaves the locks from the key `from` on to the next leader of `range`, if there are any and it can
+    /// The writes that leave the locks from the key `from` on to the next leader of `range`, if there are any and it can
     /// take them. The lock table must not change until it is applied.
     pub(super) fn pack_locks(&self, range: RangeId, from: &[u8], bug: &str) -> Option<EntryBatch> {
         if !self.store.version().has(Feature::LockGrants) || planted(bug) {
             return None;
         }
-        let locks = self.state.lock().locks.pack(from);
-        let packed = if locks.is_empty() { return None } else { codec::encode(&Packed { range, locks }) };
-        if packed.len() > MOST_BYTES {
-            tracing::warn!(range = %self.range, bytes = packed.len(), "too many locks to hand on: they are lost");
-            return None;
-        }
         let mut batch = EntryBatch::default();
-        batch.put(Keyspace::Local, keys::local_key(self.range, LOCKS), packed);
-        Some(batch)
+        self.pack_unclaimed(range, &mut batch);
+        let locks = self.state.lock().locks.pack(from);
+        match (!locks.is_empty()).then(|| codec::encode(&Packed { range, locks })) {
+            Some(packed) if packed.len() > MOST_BYTES => {
+                tracing::warn!(range = %self.range, bytes = packed.len(), "too many locks to hand on");
+            }
+            Some(packed) => batch.put(Keyspace::Local, keys::local_key(self.range, LOCKS), packed),
+            None => {}
+        }
+        (!batch.ops.is_empty()).then_some(batch)
     }
 
     /// The locks that an earlier leader stored for this one; `None` if there is nothing to take over or delete.
@@ -207,6 +209,7 @@ impl Participant {
             let Some(view) = self.store.view(self.range).filter(|_| wrote) else { break };
             let mut batch = EntryBatch::default();
             self.take_packed(&mut batch);
+            self.take_unclaimed(&mut batch);
             if let Ok(Applied::Yes(_)) = self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await {
                 break;
             }

@@ -5,6 +5,7 @@
 //!
 //! Invariant: a participant with locks or intents is watched.
 
+use super::reclaim::Revocation;
 use super::service::{Ended, Participant};
 use super::state::State;
 use crate::api::{RecordKey, RegisterState};
@@ -40,10 +41,7 @@ impl Participant {
         let now = self.runtime.now();
         let mut state = self.state.lock();
         if !state.locks.is_empty() {
-            let gone: Vec<_> = state.locks.attempts().filter(|attempt| !self.gateways.is_alive(*attempt)).collect();
-            for attempt in gone {
-                state.unlock(attempt);
-            }
+            self.free_abandoned(&mut state);
         }
         if state.intents.is_empty() {
             if state.locks.is_empty() {
@@ -71,6 +69,16 @@ impl Participant {
         drop(state);
         for record in decided {
             self.resolve_soon(&record);
+        }
+    }
+
+    /// Releases the locks of attempts that have ended, and revokes those of silent gateways.
+    fn free_abandoned(self: &Arc<Self>, state: &mut State) {
+        let gone = state.locks.attempts().filter(|it| !self.gateways.is_alive(*it) && !state.pinned.contains(it));
+        let (ended, silent): (Vec<_>, Vec<_>) = gone.partition(|attempt| self.gateways.has_ended(*attempt));
+        ended.into_iter().for_each(|attempt| state.unlock(attempt));
+        if !silent.is_empty() && !state.is_revoking() {
+            self.runtime.spawn(self.clone().revoke(silent, Revocation::SilentGateway));
         }
     }
 

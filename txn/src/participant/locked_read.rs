@@ -19,7 +19,7 @@ use super::state::State;
 use super::wait::Waiting;
 use crate::TxnId;
 use crate::api::{Blob, KeepLocks, LockClass, LockWait, Read, ReadResult, Reply, TxnMeta};
-use crate::lock::{Grant, LockSpec, is_of_table};
+use crate::lock::{Grant, KeyUse, LockSpec, is_of_table};
 use crate::mvcc::{self, Unresolved, Version, Versions};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -177,13 +177,14 @@ impl Participant {
                 return locker.give_up(key);
             }
             if is_instant && !state.locks.would_wait(key, owner, locker.lock) {
+                locker.note_use(&mut state, key);
                 return Ok(true);
             }
             let ticket = state.ticket();
             let is_granted = state.locks.request(key, owner, locker.lock, locker.order, ticket);
             self.watch(&mut state);
             if is_granted {
-                return locker.got(&state, key);
+                return locker.got(&mut state, key);
             }
             Waiting::new(self, (ticket, state.expect(ticket)))
         };
@@ -195,7 +196,7 @@ impl Participant {
         if is_instant {
             locker.release(&mut state, &[key]);
         }
-        locker.got(&state, key)
+        locker.got(&mut state, key)
     }
 
     /// Reads the newest state once no write to it is in flight, and promises it at the ID where it is valid.
@@ -342,8 +343,16 @@ impl Locker<'_> {
         is_current
     }
 
+    /// Notes the lock as a rival of those that an earlier leader has granted.
+    fn note_use(&self, state: &mut State, key: &[u8]) {
+        if state.unclaimed.is_open() {
+            state.unclaimed.note(key, KeyUse::new(self.meta.start, self.lock.mode, self.lock.terms.extent));
+        }
+    }
+
     /// Notes that a key was locked, and fails if the attempt's grant has changed.
-    fn got(&mut self, state: &State, key: &[u8]) -> Result<bool, Halt> {
+    fn got(&mut self, state: &mut State, key: &[u8]) -> Result<bool, Halt> {
+        self.note_use(state, key);
         if is_of_table(key) && !planted("former-holder-forgotten") {
             self.after = state.former.latest(key, self.lock, self.after.max(state.floor));
         }

@@ -2,11 +2,12 @@
 //!
 //! Each range bounds its own, but a node may lead thousands. A sweep ages those that are idle, and the largest ones while
 //! the sum exceeds the budget. Aging only raises low-water marks: it costs a writer another ID or a refresh a read of
-//! the engine, never a wrong answer.
+//! the engine, never a wrong answer. A range that has to shrink also stops accepting claims to the locks of its predecessor.
 
 use super::registry::Participants;
 use super::service::Participant;
 use super::state::State;
+use crate::Usage;
 use quorate_sort::IndirectSort;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -39,7 +40,7 @@ pub(super) struct Swept {
 
 impl State {
     fn cached_bytes(&self) -> u64 {
-        (self.cache.bytes() + self.former.bytes() + self.recent.bytes()) as u64
+        (self.cache.bytes() + self.former.bytes() + self.recent.bytes() + self.unclaimed.bytes()) as u64
     }
 
     fn age(&mut self) {
@@ -52,8 +53,9 @@ impl State {
 impl Participant {
     /// Ages an idle range; returns its bytes afterwards.
     fn sweep(&self) -> u64 {
-        let requests = self.usage().1.requests;
+        let (age, Usage { requests, .. }) = self.usage();
         let mut state = self.state.lock();
+        self.expire_unclaimed(&mut state, age);
         let idle = if state.swept.requests == requests { state.swept.idle.saturating_add(1) } else { 0 };
         state.swept = Swept { requests, idle };
         if idle >= IDLE_SWEEPS {
@@ -66,6 +68,7 @@ impl Participant {
     fn shrink(&self) -> u64 {
         let mut state = self.state.lock();
         state.age();
+        state.unclaimed.close();
         state.cached_bytes()
     }
 }

@@ -13,6 +13,7 @@
 //!
 //! ```text
 //!   life      registry.rs (one per led range)   start.rs   service.rs (dispatch)   split.rs   holding.rs (locks at hand-over)
+//!             reclaim.rs (locks after a crash)
 //!   merges    seal.rs (the right side)   absorb.rs (the left side)   flushes.rs   pins.rs (boundaries that stay)
 //!   state     state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
@@ -51,7 +52,8 @@
 //! with an ID that was drawn meanwhile (`ahead`), and commits on top of the unapplied version (`commit_one`). Writers
 //! that lock nothing take turns at a key in the order of their IDs.
 //!
-//! Volatile locks outlive a planned end of the leadership, and a transaction that has lost some cannot commit (`holding`).
+//! Volatile locks outlive a planned end of the leadership (`holding`), and a crash if they had no rival (`reclaim`). A transaction that
+//! has lost some cannot commit.
 //!
 //! Lock order: inside the participant's mutex only those of [`Gateways`] and of the watched ranges are taken; nothing is awaited and no engine is
 //! read under it.
@@ -84,6 +86,7 @@ mod prepare;
 mod prepared_locks;
 mod propose;
 mod read;
+mod reclaim;
 mod reduce;
 mod registers;
 mod registry;

@@ -80,6 +80,10 @@ impl Participant {
         match *halt {
             Reply::Aborted | Reply::LocksLost => return self.refuse(view, &record, halt).await,
             Reply::NeedHigherId { above } => {
+                // A new leader refuses every ID from before its floor. The next attempt must know that it has locks to reclaim.
+                if let Err(lost) = self.still_has(holding) {
+                    return self.refuse(view, &record, lost).await;
+                }
                 self.claim(&record, &prepare);
                 self.may_promise(view, above).await?;
             }

@@ -7,14 +7,18 @@
 //! and deletes those without an undecided record in its range.
 
 use super::holding::MOST_BYTES;
-use super::service::Participant;
+use super::propose::{Entry, Latched};
+use super::registers::latch_key;
+use super::service::{Halt, Participant};
 use crate::Attempt;
-use crate::api::{Prepare, RecordKey};
-use crate::lock::Travelling;
+use crate::api::{Prepare, RecordKey, Reply, Write};
+use crate::lock::{Holder, Own, Travelling};
 use crate::mvcc::EntryBatch;
 use bincode::{Decode, Encode};
 use quorate_storage::mutation::planted;
+use quorate_storage::store::ReplicaView;
 use quorate_storage::{Error, Feature, Keyspace, Span, codec, keys};
+use std::sync::Arc;
 
 /// Begins the keys in this range's part of [`Keyspace::Local`]; the attempt follows.
 const PREFIX: &[u8] = b"floor/prepared/";
@@ -49,10 +53,35 @@ impl Participant {
         if prepare.detached.is_none() || !self.store.version().has(Feature::LockRules) {
             return None;
         }
+        Some(self.put_prepared_locks(batch, record, &prepare.writes, prepare.own()))
+    }
+
+    /// Stores the locks that a detached attempt has reclaimed after its vote, which found none.
+    pub(super) async fn store_reclaimed_locks(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        attempt: Attempt,
+    ) -> Result<(), Halt> {
+        let voted = self.admit(view, attempt, |state| {
+            let is_open = |holder: &&Holder| holder.locked.is_some() && !holder.state.is_decided();
+            let holder = state.intents.holders().filter(is_open).find(|holder| holder.record.attempt == attempt);
+            let Some(record) = holder.map(|holder| holder.record.clone()) else { return Ok(None) };
+            state.admit_resolution(attempt, &latch_key(&record)).map(|()| Some(record))
+        });
+        // A split may have separated the locks from the record.
+        let record = voted.await?.ok_or_else(|| Box::new(Reply::LocksLost))?;
+        let latched = Some(Latched::new(self, latch_key(&record), Vec::new()));
+        let mut batch = EntryBatch::default();
+        let span = self.put_prepared_locks(&mut batch, &record, &[], [attempt; 2]);
+        let entry = Entry { latched, ..Entry::new(view.descriptor.generation, batch) };
+        self.propose(entry, move |state| state.intents.cover_locks(&record, span)).await.map(drop)
+    }
+
+    /// Adds the locks that neither `writes` nor the `own` intents replace, and returns their span.
+    fn put_prepared_locks(&self, batch: &mut EntryBatch, record: &RecordKey, writes: &[Write], own: Own) -> Span {
         let state = self.state.lock();
         let is_unwritten = |key: &[u8]| {
-            prepare.writes.binary_search_by(|write| write.key.as_slice().cmp(key)).is_err()
-                && !state.intents.own(key, prepare.own())
+            writes.binary_search_by(|write| write.key.as_slice().cmp(key)).is_err() && !state.intents.own(key, own)
         };
         let prepared =
             PreparedLocks { record: record.clone(), locks: state.locks.pack_attempt(record.attempt, &is_unwritten) };
@@ -63,7 +92,7 @@ impl Participant {
             value = codec::encode(&PreparedLocks { locks: None, ..prepared });
         }
         batch.put(Keyspace::Local, self.prepared_key(record.attempt), value);
-        Some(span)
+        span
     }
 
     /// Adds the deletion of an attempt's stored locks, if it has any, to its decision.

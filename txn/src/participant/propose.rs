@@ -1,6 +1,7 @@
 //! Proposes entries, and cleans up after them even if the caller is cancelled.
 
 use super::collect::Raising;
+use super::reclaim::Revocation;
 use super::service::{Halt, Participant};
 use super::state::{State, WHOLE_RANGE};
 use crate::api::{RecordKey, Reply};
@@ -233,7 +234,12 @@ impl Participant {
             }
             // The entry may still be applied in a later term, so this leader must stop answering.
             Outcome::Ambiguous | Outcome::Stopped => self.step_down(),
-            _ => {}
+            _ => {
+                // The next holders of the locks that were passed on early wait for these latches.
+                if let Some(attempt) = latched.as_ref().and_then(|latched| latched.proposed) {
+                    boxed(|| self.clone().revoke(vec![attempt], Revocation::FailedCommit)).await;
+                }
+            }
         }
         drop((latched, raising));
         outcome

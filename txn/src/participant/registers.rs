@@ -190,7 +190,8 @@ impl Participant {
         stored.map_or_else(|| Ok(Plan::default()), |stored| Plan::decode(&stored))
     }
 
-    fn heard_of(&self, record: &RecordKey) {
+    /// Puts off the recovery of an attempt, whose coordinator or terminator is at work.
+    pub(super) fn heard_of(&self, record: &RecordKey) {
         let now = self.runtime.now();
         if let Some(news) = self.state.lock().news.get_mut(record) {
             *news = now;

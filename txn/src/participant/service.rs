@@ -273,11 +273,16 @@ impl Participant {
             Request::Unlock { attempt } => self.unlock(&view, attempt, None).await,
             Request::UnlockSince { attempt, after, up_to } => self.unlock(&view, attempt, Some((after, up_to))).await,
             Request::Holds { holding, .. } => self.holds(&holding).await,
+            Request::KeepAlive(record) => {
+                self.heard_of(&record);
+                Ok(Reply::Ok)
+            }
             // Box the futures that propose, so that the future of a read, the common case, stays small.
             Request::CommitOne(prepare) => boxed(|| self.commit_one(&view, prepare, None)).await,
             Request::CommitOneHolding(prepare, holding) => {
                 boxed(|| self.commit_one(&view, prepare, Some(&holding))).await
             }
+            Request::Reclaim(claim) => boxed(|| self.reclaim(&view, claim)).await,
             Request::CanCommit(prepare) => boxed(|| self.can_commit(&view, prepare)).await,
             Request::PrepareFast(prepare) => boxed(|| self.prepare_fast(&view, prepare, None)).await,
             Request::PrepareFastHolding(prepare, holding) => {
@@ -418,7 +423,9 @@ fn is_well_formed(request: &Request) -> bool {
         | Request::DoCommit { record, .. }
         | Request::DoAbort { record }
         | Request::Settle { record }
+        | Request::KeepAlive(record)
         | Request::CloseToken { record, .. } => fits(&record.part_key),
+        Request::Reclaim(claim) => claim.locks.iter().all(|lock| fits(&lock.key)),
         Request::Ended { records } => records.iter().all(|record| fits(&record.part_key)),
         Request::Split { key, .. } | Request::Holds { key, .. } => fits(key),
         Request::Pin { key, .. } | Request::Unpin { key } => fits(key),
@@ -462,7 +469,9 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
         | Request::DoCommit { record, .. }
         | Request::DoAbort { record }
         | Request::Settle { record }
+        | Request::KeepAlive(record)
         | Request::CloseToken { record, .. } => range.contains(&record.part_key),
+        Request::Reclaim(claim) => claim.locks.iter().all(|lock| range.contains(&lock.key)),
         Request::Split { key, .. } | Request::Holds { key, .. } => range.contains(key),
         Request::Pin { key, .. } | Request::Unpin { key } => range.contains(key),
         Request::MayAbsorb(proposal) => range.start < proposal.key && proposal.key <= range.end,

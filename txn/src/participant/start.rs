@@ -77,13 +77,14 @@ impl Participant {
         }
         let prepared =
             self.load_prepared_locks(&view.descriptor.span, &mut batch).map_err(|error| self.failed(error))?;
+        let mut locks = locks.unwrap_or_default();
+        self.inherit((&locks, &prepared), floor, &mut batch).map_err(|error| self.failed(error))?;
         if let Applied::Guard(_) = self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await? {
             return Ok(false);
         }
         self.lease.keep_floor();
         let mut holders = self.stored_holders(&view.descriptor.span).map_err(|error| self.failed(error))?;
         holders.extend(self.stored_arbiters(&view.descriptor.span).map_err(|error| self.failed(error))?);
-        let mut locks = locks.unwrap_or_default();
         for prepared in prepared {
             let locked = Some(prepared.span());
             let holder = self.stored_holder(prepared.record, Keys::default()).map_err(|error| self.failed(error))?;

@@ -3,7 +3,8 @@
 use super::ahead::Ahead;
 use crate::api::{RecordKey, RegisterState};
 use crate::lock::{
-    FormerHolders, Holder, Intents, Latches, LockTable, Proposed, ReadCache, Recent, Reservation, Ticket, Wake,
+    FormerHolders, Holder, Intents, Latches, LockTable, Proposed, ReadCache, Recent, Reservation, Ticket, Unclaimed,
+    Wake,
 };
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
@@ -84,6 +85,9 @@ pub(super) struct State {
     pub intents: Intents,
     pub locks: LockTable,
     pub former: FormerHolders,
+    pub unclaimed: Unclaimed,
+    /// Whether this leader logs its revocations. That is settled when it starts.
+    pub logs_revocations: bool,
     /// The detached attempts whose locks last until they are decided.
     pub pinned: BTreeSet<Attempt>,
     /// Commit IDs for requests that wait for locks.
@@ -123,6 +127,8 @@ impl State {
             intents: Intents::default(),
             locks: LockTable::default(),
             former: FormerHolders::default(),
+            unclaimed: Unclaimed::default(),
+            logs_revocations: false,
             pinned: BTreeSet::new(),
             ahead: Ahead::default(),
             news: BTreeMap::new(),
@@ -266,13 +272,19 @@ impl State {
         self.deliver(wakes);
     }
 
-    /// Notes that versions are proposed: others may write on top of them, and need not wait for their writer's locks.
+    /// Notes that versions are proposed: others may write on top of them, and need not wait for their writer's locks on
+    /// these keys. Its other locks stay, since no latch would stop their next holder while the entry can still be lost.
     pub fn proposed(&mut self, attempt: Attempt, id: TxnId, versions: Vec<(Vec<u8>, Bytes)>) {
         self.saw(id);
+        let mut keys = Vec::with_capacity(versions.len());
         for (key, stored) in versions {
             self.latches.propose(&key, Proposed { attempt, id, stored });
+            keys.push(key);
         }
-        self.unlock(attempt);
+        self.unlock_keys(attempt, &keys);
+        if planted("unwritten-locks-freed-early") {
+            self.unlock(attempt);
+        }
     }
 
     /// Releases latches, and the versions of `proposed` that replaced them. With `wrote`, notes that the keys have a

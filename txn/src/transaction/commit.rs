@@ -145,6 +145,14 @@ impl Transaction {
                     }
                     return Ok((Some(commit_id), path));
                 }
+                Decision::Aborted(Abort::Conflict(RetryReason::LocksLost)) if way == Way::One => {
+                    self.reclaim_locks().await?;
+                }
+                Decision::Aborted(Abort::Conflict(RetryReason::LocksLost))
+                    if left.is_some() && self.taken.can_claim() =>
+                {
+                    self.is_reclaiming = true;
+                }
                 Decision::Aborted(Abort::Conflict(reason)) => return Err(Error::Retry(reason)),
                 Decision::Aborted(Abort::TooOld { floor }) => {
                     return Err(Error::TooOld { read_id: self.read_id, floor });
@@ -178,8 +186,9 @@ impl Transaction {
     }
 
     /// Fails if the transaction relies on its locks: votes have replaced some of them, and no attempt will supersede
-    /// those votes.
-    fn give_up_votes(&self) -> Result<()> {
+    /// those votes. No leader has logged the loss of these locks, so none may be reclaimed either.
+    fn give_up_votes(&mut self) -> Result<()> {
+        self.taken.give_up();
         if self.needs_locks() { Err(Error::Retry(RetryReason::LocksLost)) } else { Ok(()) }
     }
 
@@ -204,7 +213,7 @@ impl Transaction {
             Way::Fast if self.patience(parts).is_extended() => Way::ThreePhase(Reason::Size),
             // The first votes have replaced its locks. CanCommit checks that those votes still stand, and cannot be
             // pushed again.
-            Way::Fast if past.pushes > 0 && self.needs_locks() => Way::ThreePhase(Reason::Pushed),
+            Way::Fast if past.pushes > 0 && self.needs_locks() || self.is_reclaiming => Way::ThreePhase(Reason::Pushed),
             way => way,
         }
     }
@@ -349,7 +358,7 @@ impl Transaction {
         mut above: TxnId,
         recorder: &Recorder,
     ) -> Result<(Decision, Option<Refused>)> {
-        let meta = self.meta();
+        let (meta, outlasts_election) = (self.meta(), self.outlasts_election(&parts, true));
         let outside = Outside { locks: self.cut_locks(&mut parts), reads: outside };
         let conflict = |reason| Ok((Decision::Aborted(Abort::Conflict(reason)), None));
         let ranges: Vec<_> = parts.iter().map(|part| part.route.descriptor.id).collect();
@@ -374,7 +383,10 @@ impl Transaction {
             match atomic {
                 Some(Decision::Aborted(Abort::Pushed { above: id })) => (above, tries) = (id.max(commit_id), tries - 1),
                 Some(decision) => break (decision, None),
-                None => break coordinator.commit_fast(attempt, prepares, &holdings, commit_id, recorder).await?,
+                None => {
+                    let terms = (commit_id, outlasts_election);
+                    break coordinator.commit_fast(attempt, prepares, &holdings, terms, recorder).await?;
+                }
             }
         };
         if matches!(ended.0, Decision::Committed(_)) {
@@ -405,7 +417,7 @@ impl Transaction {
         if locks.is_empty() || planted("speculation-unconfirmed") {
             return Ok(());
         }
-        boxed(|| self.client.coordinator().ask_for_locks(&locks)).await
+        boxed(|| self.client.coordinator().ask_for_locks(&locks, Some(self.claimant(TxnId(0))))).await.map(drop)
     }
 
     /// Groups the locks by range, as [`Transaction::cut`] does reads. Locks in the range of a part are checked with its
@@ -429,9 +441,13 @@ impl Transaction {
         to: TxnId,
         recorder: &Recorder,
     ) -> Result<bool> {
-        let coordinator = self.client.coordinator();
+        let (coordinator, claimant) = (self.client.coordinator(), Some(self.claimant(to)));
         if reads.is_empty() {
-            return if locks.is_empty() { Ok(true) } else { coordinator.ask_for_locks(locks).await.map(|()| true) };
+            return if locks.is_empty() {
+                Ok(true)
+            } else {
+                coordinator.ask_for_locks(locks, claimant).await.map(|_| true)
+            };
         }
         let at = recorder.now();
         let refreshing = coordinator.refresh(meta, reads.clone(), meta.read_id, to, false);
@@ -439,7 +455,7 @@ impl Transaction {
         let valid = if locks.is_empty() {
             refreshing.await?
         } else {
-            let (held, valid) = boxed(|| join(coordinator.ask_for_locks(locks), refreshing)).await;
+            let (held, valid) = boxed(|| join(coordinator.ask_for_locks(locks, claimant), refreshing)).await;
             held.and(valid)?
         };
         recorder.note(at, Event::Refreshed { spans: reads.len(), valid });

@@ -133,7 +133,7 @@ impl Transaction {
             let round = self.get_from_ranges(keys, &wanted, lock).await?;
             wanted = round.missing;
             for (asked, rows) in round.found {
-                self.granted(&rows)?;
+                self.granted(&rows, lock, asked.iter().map(|at| keys[*at].as_slice()))?;
                 // The transaction commits after the writers that it has waited for.
                 self.drawn.take_if(|drawn| rows.newest >= Some(drawn.commit_id));
                 newest.is_newer |= rows.newest.is_some();

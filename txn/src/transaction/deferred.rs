@@ -163,6 +163,7 @@ impl Transaction {
     }
 
     /// Like [`Transaction::send_read`], for a request with no other beside it: that may bring the S of a deferred start.
+    /// Also returns `None` after it has reclaimed lost locks.
     pub(super) async fn send_only_read(
         &mut self,
         route: &Arc<Route>,
@@ -171,12 +172,18 @@ impl Transaction {
         speculative: bool,
     ) -> Result<Option<Rows>> {
         let mut waited = Duration::ZERO;
-        if self.is_deferred()
-            && let Some(rows) = self.send_first(route, make, lock, speculative, &mut waited).await?
-        {
-            return Ok(Some(rows));
+        let answer = 'sent: {
+            if self.is_deferred()
+                && let Some(answer) = self.send_first(route, make, lock, speculative, &mut waited).await.transpose()
+            {
+                break 'sent answer.map(Some);
+            }
+            self.send_read_after(route, make, lock, speculative, waited).await
+        };
+        if !matches!(answer, Err(Error::Retry(RetryReason::LocksLost))) {
+            return answer;
         }
-        self.send_read_after(route, make, lock, speculative, waited).await
+        self.reclaim_locks().await.map(|()| None)
     }
 
     /// Chooses S, and returns the rows if they have come with it.

@@ -16,7 +16,7 @@ use super::read::{check_key, misfit};
 use super::request::{Lock, Rows};
 use crate::Columns;
 use crate::api::{Read, ReadResult};
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, RetryReason};
 use crate::router::{Route, waves};
 use bytes::Bytes;
 use futures::future::try_join_all;
@@ -197,7 +197,9 @@ impl Transaction {
                 break;
             }
             let Round { found, missing: later, bytes } = self.get_from_ranges(keys, &missing, lock).await?;
-            found.iter().try_for_each(|(_, rows)| self.granted(rows))?;
+            for (asked, rows) in &found {
+                self.granted(rows, lock, asked.iter().map(|at| keys[*at].as_slice()))?;
+            }
             self.drawn = found.iter().find_map(|(_, rows)| rows.drawn).or(self.drawn);
             if let Some(newest) = found.iter().filter_map(|(_, rows)| rows.newest).max()
                 && !self.overtaken(newest, found.len() == 1).await?
@@ -278,7 +280,12 @@ impl Transaction {
                 Ok::<_, Error>((asked, rows))
             };
             for wave in waves(by_range.into_values().collect()) {
-                for (asked, rows) in try_join_all(wave.into_iter().map(read)).await? {
+                let answers = try_join_all(wave.into_iter().map(read)).await;
+                if matches!(answers, Err(Error::Retry(RetryReason::LocksLost))) {
+                    self.reclaim_locks().await?;
+                    return Ok(Round { missing: [wanted, postponed].concat(), ..Round::default() });
+                }
+                for (asked, rows) in answers? {
                     round.add(asked, rows)?;
                 }
             }

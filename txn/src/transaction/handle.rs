@@ -14,12 +14,12 @@ use super::postponed::Postponed;
 use super::progress::Progress;
 use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
 use super::release::unlock;
-use super::request::Rows;
+use super::request::{Lock, Rows};
 use super::speculation::Speculated;
 use crate::api::{Base, Holding, LockTerms, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
 use crate::jobs::Job;
-use crate::lock::Grant;
+use crate::lock::{Grant, TakenLocks};
 use crate::oracle::{CommitIds, Reading};
 use crate::router::Wish;
 use crate::{Attempt, Columns, CommitToken, ReadSpan, StartId, TxnId};
@@ -39,6 +39,18 @@ pub(super) struct Locked {
     pub span: Span,
     /// The grant of these locks, once the range has granted any.
     pub grant: Option<Grant>,
+}
+
+impl Locked {
+    /// Widens its span to cover another.
+    pub fn cover(&mut self, span: Span) {
+        if span.start < self.span.start {
+            self.span.start = span.start;
+        }
+        if span.end > self.span.end {
+            self.span.end = span.end;
+        }
+    }
 }
 
 /// Reads at an earlier S that must stay valid.
@@ -108,6 +120,9 @@ pub struct Transaction {
     pub(super) has_read: bool,
     /// Ranges that may hold volatile locks of the transaction.
     pub(super) locked: BTreeMap<RangeId, Locked>,
+    pub(super) taken: TakenLocks,
+    /// Whether a vote was refused for lost locks, which the next attempt is to reclaim.
+    pub(super) is_reclaiming: bool,
     /// Ascending; see [`Transaction::mark_private`].
     pub(super) private: Vec<Span>,
     /// Those of its record, ascending.
@@ -183,6 +198,8 @@ impl Transaction {
             promised_before: Vec::new(),
             has_read: false,
             locked: BTreeMap::new(),
+            taken: TakenLocks::default(),
+            is_reclaiming: false,
             private: Vec::new(),
             subjects: Vec::new(),
             progress: OnceLock::new(),
@@ -409,6 +426,7 @@ impl Transaction {
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
         self.known = Known::default();
         self.memory.unlock_after(after);
+        self.taken.release_after(after);
         self.follows_changes_since(after);
         for (range, locked) in &self.locked {
             let (router, span) = (Arc::clone(self.client.router()), locked.span.clone());
@@ -429,11 +447,15 @@ impl Transaction {
         self.locked.values().filter_map(move |locked| Some((&locked.span, holding(locked)?)))
     }
 
-    /// Records the grant that a range returned for the transaction's locks.
+    /// Records the grant that a range returned for the transaction's locks, and the locks. `gets` are the keys that were asked
+    /// for one by one.
     ///
     /// # Errors
     /// [`RetryReason::LocksLost`] if the range returned a different grant before.
-    pub(super) fn granted(&mut self, rows: &Rows) -> Result<()> {
+    pub(super) fn granted<'k>(&mut self, rows: &Rows, lock: Lock, gets: impl Iterator<Item = &'k [u8]>) -> Result<()> {
+        if let Some(lock) = lock {
+            self.note_taken(rows, lock, gets);
+        }
         self.former_holder = self.former_holder.max(rows.after);
         let Some((route, grant)) = &rows.grant else { return Ok(()) };
         let Some(locked) = self.locked.get_mut(&route.descriptor.id) else { return Ok(()) };

@@ -12,6 +12,7 @@
 use super::client::Client;
 use super::cut::{Part, WRITE_OVERHEAD};
 use super::handle::Transaction;
+use super::options::Isolation;
 use super::overlay::WriteRef;
 use super::window::{LARGEST_BLOCK, Window};
 use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request, ReservedSpan, Write};
@@ -142,7 +143,7 @@ impl Transaction {
         let shape = Shape {
             changes_catalog: self.changes_catalog,
             wide: is_wide(parts.len()) && detached.is_none() && self.large_writes,
-            patience: self.patience(&parts),
+            patience: self.patience(&parts).with_election(self.outlasts_election(&parts, false)),
             reserved: parts
                 .iter()
                 .filter(|part| part.keys_in_place > 0)
@@ -170,8 +171,11 @@ impl Transaction {
         let locks =
             self.holdings().map(|(span, holding)| (span.clone(), holding)).chain(self.named.holdings()).collect();
         let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.relied() });
-        let plan =
-            Plan::new(self.meta(), (prepares, arbiter), outside, catalog, shape).holding(locks, self.former_holder);
+        let relies =
+            self.is_reclaiming || self.options.isolation != Isolation::Serializable && self.holdings().next().is_some();
+        let plan = Plan::new(self.meta(), (prepares, arbiter), outside, catalog, shape)
+            .holding(locks, self.former_holder)
+            .reclaiming(self.taken.take(), relies);
         Ok(Ok(match detached {
             Some(name) => plan.detached(name),
             None => plan,

@@ -37,8 +37,8 @@
 //! `detach` stops after the votes and leaves the rest to any session that knows the name (`detached`).
 //!
 //! The writes, and at SERIALIZABLE all reads, are validated again at commit regardless of locks. Still, a lock excludes
-//! others until the transaction ends: a transaction that has lost a lock with its leader cannot commit, and fails when
-//! it locks again in that range or commits ([`RetryReason::LocksLost`](crate::RetryReason::LocksLost)).
+//! others until the transaction ends: a transaction that has lost a lock with its leader claims it from the next one when it
+//! locks again in that range or commits (`reclaim`), and fails if that refuses ([`RetryReason::LocksLost`](crate::RetryReason::LocksLost)).
 //!
 //! Invariant: [`Error::Retry`](crate::Error::Retry) is returned only when the attempt is not and will never be
 //! committed; a commit whose outcome cannot be learned is [`Error::Ambiguous`](crate::Error::Ambiguous).
@@ -72,6 +72,7 @@ mod progress;
 mod read;
 mod reads;
 mod recheck;
+mod reclaim;
 mod recording;
 mod reduce;
 mod release;

@@ -58,7 +58,7 @@ impl Transaction {
             self.note_key_lock(route.descriptor.id, key, lock);
             let speculative = self.may_speculate(lock);
             let Some(rows) = self.send_only_read(&route, &make, lock, speculative).await? else { continue };
-            self.granted(&rows)?;
+            self.granted(&rows, lock, std::iter::once(key))?;
             self.drawn = rows.drawn.or(self.drawn);
             if let Some(newest) = rows.newest
                 && !self.overtaken(newest, true).await?
@@ -218,7 +218,7 @@ impl Transaction {
         let make = || vec![Read::Scan { span: part.clone(), limit, reverse: scan.reverse }];
         self.note_lock(route.descriptor.id, || part.clone(), scan.lock);
         let Some(rows) = self.send_only_read(&route, &make, scan.lock, false).await? else { return Ok(None) };
-        self.granted(&rows)?;
+        self.granted(&rows, scan.lock, std::iter::empty())?;
         self.drawn = rows.drawn.or(self.drawn);
         if let Some(newest) = rows.newest
             && !self.overtaken(newest, true).await?
@@ -286,14 +286,7 @@ impl Transaction {
         self.lock_requests += 1;
         let span = span();
         match self.locked.get_mut(&range) {
-            Some(locked) => {
-                if span.start < locked.span.start {
-                    locked.span.start = span.start;
-                }
-                if span.end > locked.span.end {
-                    locked.span.end = span.end;
-                }
-            }
+            Some(locked) => locked.cover(span),
             None => drop(self.locked.insert(range, Locked { span, grant: None })),
         }
     }

@@ -59,6 +59,7 @@ impl Transaction {
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
         self.known = Known::default();
         self.memory.unlock_after(after);
+        self.taken.release_after(after);
         unlock(self.client.router(), Span::point(key), || Request::UnlockSince { attempt, after, up_to }).await;
     }
 }

@@ -87,8 +87,7 @@ impl Transaction {
         match lock {
             Some(lock) if self.keeps_track() => {
                 let held = self.locked.get(&route.descriptor.id).and_then(|locked| locked.grant);
-                let class = if self.has_firm_locks() { LockClass::Firm } else { self.terms.class };
-                let (terms, order) = (LockTerms { class, ..self.terms }, self.lock_requests);
+                let (terms, order) = (self.lock_terms(), self.lock_requests);
                 if terms != LockTerms::ORDINARY && self.has_lock_rules() {
                     Request::LockWith { meta, reads, lock, terms, order, held }
                 } else {
@@ -99,6 +98,11 @@ impl Transaction {
                 Request::Read { meta, reads, lock: lock.map(|(mode, wait)| (mode.known_to_all(), wait)), speculative }
             }
         }
+    }
+
+    /// The terms of the running request for locks, at the transaction's level.
+    pub(super) fn lock_terms(&self) -> LockTerms {
+        if self.has_firm_locks() { LockTerms { class: LockClass::Firm, ..self.terms } } else { self.terms }
     }
 
     /// Counts a request, and waits for its answer within the rest of the lock time-out. The deadlock detector sees the wait of one that `locks`.

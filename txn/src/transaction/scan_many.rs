@@ -21,7 +21,7 @@ use super::reads::MOST_SPANS;
 use super::request::{Lock, Rows};
 use crate::Columns;
 use crate::api::{Blob, Read, ReadResult};
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, RetryReason};
 use crate::router::{Route, waves};
 use futures::future::try_join_all;
 use quorate_storage::mutation::planted;
@@ -117,8 +117,12 @@ impl Transaction {
         for (route, parts) in &requests {
             parts.iter().for_each(|part| self.note_lock(route.descriptor.id, || part.span.clone(), lock));
         }
-        let (answered, mut again) = self.send_parts(scans, requests).await?;
-        answered.iter().try_for_each(|(_, rows)| self.granted(rows))?;
+        let sent = self.send_parts(scans, requests).await;
+        if matches!(sent, Err(Error::Retry(RetryReason::LocksLost))) {
+            return self.reclaim_locks().await.map(|()| open.to_vec());
+        }
+        let (answered, mut again) = sent?;
+        answered.iter().try_for_each(|(_, rows)| self.granted(rows, lock, std::iter::empty()))?;
         self.drawn = answered.iter().find_map(|(_, rows)| rows.drawn).or(self.drawn);
         if let Some(newest) = answered.iter().filter_map(|(_, rows)| rows.newest).max()
             && !self.overtaken(newest, answered.len() == 1).await?

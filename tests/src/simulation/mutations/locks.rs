@@ -24,6 +24,26 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("the_next_holder_of_a_row_commits_after_the_former"),
     },
     Mutation {
+        name: "revocation-unlogged",
+        what: "a holder reclaims a lock that the crashed leader had given to a rival",
+        finder: Finder::Test("a_holder_that_the_old_leader_has_given_up_cannot_reclaim"),
+    },
+    Mutation {
+        name: "claim-ignores-rivals",
+        what: "a holder reclaims a lock that the new leader has given to a rival",
+        finder: Finder::Test("a_rival_at_the_new_leader_ends_the_claim"),
+    },
+    Mutation {
+        name: "unwritten-locks-freed-early",
+        what: "a commit in flight passes on a lock that it would reclaim if its entry were lost",
+        finder: Finder::Test("a_commit_in_flight_keeps_the_locks_that_it_does_not_write"),
+    },
+    Mutation {
+        name: "reclaimer-unnoted",
+        what: "the next holder of a row lock commits below one that has reclaimed it",
+        finder: Finder::Test("the_next_holder_commits_after_one_that_has_reclaimed"),
+    },
+    Mutation {
         name: "prepared-locks-unstored",
         what: "the row locks of a prepared transaction are lost with their leader",
         finder: Finder::Test("a_prepared_transaction_keeps_its_locks_over_a_crash"),

@@ -111,7 +111,10 @@ impl Hold {
     /// Whether its range says that the lock is gone.
     pub async fn is_lost(&self) -> bool {
         let holdings = Vec::from_iter(self.holding());
-        self.client.coordinator().ask_for_locks(&holdings).await == Err(Error::Retry(RetryReason::LocksLost))
+        matches!(
+            self.client.coordinator().ask_for_locks(&holdings, None).await,
+            Err(Error::Retry(RetryReason::LocksLost))
+        )
     }
 
     pub async fn release(&self) {

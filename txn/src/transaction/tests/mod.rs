@@ -17,6 +17,7 @@ mod oracle;
 mod past;
 mod planted;
 mod ranges;
+mod reclaim;
 mod recovery;
 mod recovery_table;
 mod single;

@@ -1,6 +1,6 @@
 //! Tests of this folder fail when the bug that they guard against is planted.
 
-use super::{history, ranges, recovery, sizes, votes};
+use super::{history, ranges, reclaim, recovery, sizes, votes};
 use quorate_storage::mutation::assert_noticed;
 
 #[test]
@@ -27,6 +27,16 @@ fn refused_spared() {
 #[test]
 fn aborted_vote_superseded() {
     assert_noticed("aborted-vote-superseded", votes::locks_end_with_the_vote_that_replaced_them);
+}
+
+#[test]
+fn reclaimer_unnoted() {
+    assert_noticed("reclaimer-unnoted", reclaim::the_next_holder_commits_after_one_that_has_reclaimed);
+}
+
+#[test]
+fn unwritten_locks_freed_early() {
+    assert_noticed("unwritten-locks-freed-early", reclaim::a_commit_in_flight_keeps_the_locks_that_it_does_not_write);
 }
 
 #[test]

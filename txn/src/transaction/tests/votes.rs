@@ -93,6 +93,6 @@ async fn a_transaction_that_relies_on_locks_is_not_prepared_after_it_has_release
     let announcing = world.clients[0].clone();
     world.runtime.spawn(async move { announcing.run().await });
     let mut txn = relying_on_a_lock(&world, &[key(0, "a"), key(1, "b")]).await;
-    world.delay_votes(3, Duration::from_secs(2));
+    world.delay_votes(3, Duration::from_secs(8));
     assert_eq!(txn.detach(b"\x03bx", Vec::new()).await.err(), Some(Error::Retry(RetryReason::LocksLost)));
 }

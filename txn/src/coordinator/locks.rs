@@ -1,0 +1,80 @@
+//! Asks ranges whether a transaction still has its locks, and reclaims those that were lost with a leader.
+
+use super::outcome::{Coordinator, unexpected};
+use crate::TxnId;
+use crate::api::{Holding, LockClaim, Reply, Request};
+use crate::error::{Error, Result, RetryReason};
+use crate::lock::{Grant, TakenLocks, is_of_table};
+use crate::router::Answer;
+use futures::future::try_join_all;
+use quorate_storage::{RangeId, Span};
+
+/// A transaction that may reclaim its locks.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Claimant<'a> {
+    pub taken: &'a TakenLocks,
+    /// See [`LockClaim::commit_id`].
+    pub commit_id: TxnId,
+    /// See [`LockClaim::is_detached`].
+    pub is_detached: bool,
+}
+
+impl Claimant<'_> {
+    fn claim(self, holding: Holding, span: &Span) -> Option<LockClaim> {
+        // A detached attempt keeps only the locks of rows.
+        let is_detached = self.is_detached && is_of_table(&span.start);
+        Some(LockClaim { commit_id: self.commit_id, is_detached, ..self.taken.claim(holding, span)? })
+    }
+}
+
+/// The locks of a span in one range, with the grant under which that range knows them now.
+#[derive(Debug)]
+pub(crate) struct Held {
+    pub range: RangeId,
+    pub span: Span,
+    pub grant: Grant,
+}
+
+impl Coordinator {
+    /// Checks that no other transaction has had these locks, from their grant until some moment after this call began.
+    ///
+    /// # Errors
+    /// [`RetryReason::LocksLost`]; [`Error::Unavailable`] when a range is away.
+    pub(crate) async fn ask_for_locks(
+        &self,
+        locks: &[(Span, Holding)],
+        claimant: Option<Claimant<'_>>,
+    ) -> Result<Vec<Held>> {
+        let ask = |(span, holding): &(Span, Holding)| self.ask_along(span.clone(), *holding, claimant);
+        Ok(try_join_all(locks.iter().map(ask)).await?.into_iter().flatten().collect())
+    }
+
+    /// Asks each range of `rest`: after a split, the other half holds some of the locks.
+    async fn ask_along(&self, mut rest: Span, holding: Holding, claimant: Option<Claimant<'_>>) -> Result<Vec<Held>> {
+        let mut held = Vec::new();
+        while rest.start < rest.end {
+            let route = self.router.locate(&rest.start).await?;
+            // The answer covers only the keys of this route, even if the range has absorbed more since.
+            let (range, end) = (route.descriptor.id, &route.descriptor.span.end);
+            let span = Span::new(rest.start.clone(), end.min(&rest.end).clone());
+            let holds = || Request::Holds { key: span.start.clone(), holding };
+            let mut answer = self.router.send(&route, holds).await.answer;
+            if matches!(answer, Answer::Reply(Reply::LocksLost))
+                && let Some(claim) = claimant.and_then(|claimant| claimant.claim(holding, &span))
+            {
+                answer = self.router.send(&route, || Request::Reclaim(claim.clone())).await.answer;
+            }
+            let grant = match answer {
+                Answer::Reply(Reply::Ok) => holding.grant,
+                Answer::Reply(Reply::Reclaimed(grant)) => grant,
+                Answer::Reply(Reply::LocksLost) => return Err(Error::Retry(RetryReason::LocksLost)),
+                Answer::Reply(other) => return Err(unexpected(&other)),
+                Answer::Moved => continue,
+                Answer::Unavailable => return Err(Error::Unavailable(Some(range))),
+            };
+            rest.start.clone_from(end);
+            held.push(Held { range, span, grant });
+        }
+        Ok(held)
+    }
+}

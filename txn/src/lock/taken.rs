@@ -1,0 +1,83 @@
+//! A gateway's list of the locks that one transaction relies on, from which it reclaims them when their leader is lost.
+//!
+//! Invariant: the list has every such lock, or it is given up. A further one only makes a claim less likely to succeed.
+
+use super::{LockSpec, Owner};
+use crate::TxnId;
+use crate::api::{ClaimedLock, Holding, LockClaim};
+use quorate_storage::{Span, invariant};
+use smallvec::SmallVec;
+
+/// Maximum bytes of the list, as in a hand-over: some ten thousand locks.
+const MOST_BYTES: usize = 1 << 20;
+/// The bytes that a lock counts beside its key.
+const OVERHEAD: usize = 16;
+
+#[derive(Debug)]
+struct Taken {
+    key: SmallVec<[u8; 32]>,
+    lock: LockSpec,
+    order: u32,
+}
+
+/// The locks of a transaction, in the order of their requests.
+#[derive(Debug, Default)]
+pub struct TakenLocks {
+    /// Set with the first grant, unless the list is given up.
+    owner: Option<Owner>,
+    locks: Vec<Taken>,
+    bytes: usize,
+    is_given_up: bool,
+}
+
+impl TakenLocks {
+    /// Adds a lock that the request of this order was granted.
+    pub fn note(&mut self, key: &[u8], lock: LockSpec, order: u32) {
+        self.bytes += key.len() + OVERHEAD;
+        if self.is_given_up || self.bytes > MOST_BYTES {
+            return self.give_up();
+        }
+        invariant!(self.locks.last().is_none_or(|last| last.order <= order), "locks are listed out of order");
+        self.locks.push(Taken { key: SmallVec::from_slice(key), lock, order });
+    }
+
+    /// Notes that a range has issued a grant to `owner`.
+    pub fn granted_to(&mut self, owner: Owner) {
+        self.owner = (!self.is_given_up).then_some(owner);
+    }
+
+    /// Removes the locks of the requests after this one.
+    pub fn release_after(&mut self, order: u32) {
+        while let Some(released) = self.locks.pop_if(|taken| taken.order > order) {
+            self.bytes -= released.key.len() + OVERHEAD;
+        }
+    }
+
+    /// Ends the list for good: no lock of the transaction will be reclaimed.
+    pub fn give_up(&mut self) {
+        self.take();
+    }
+
+    /// Moves the list out, and leaves one that is given up.
+    pub fn take(&mut self) -> TakenLocks {
+        std::mem::replace(self, TakenLocks { is_given_up: true, ..TakenLocks::default() })
+    }
+
+    /// Whether the transaction has been granted locks, and can name them all.
+    pub fn can_claim(&self) -> bool {
+        self.owner.is_some()
+    }
+
+    /// The claim to the locks in `span`, if `holding` is one of the transaction's own.
+    pub fn claim(&self, holding: Holding, span: &Span) -> Option<LockClaim> {
+        let Owner { start, .. } = self.owner.filter(|owner| owner.attempt == holding.owner)?;
+        let claimed = |Taken { key, lock, order }: &Taken| ClaimedLock {
+            key: key.to_vec(),
+            mode: lock.mode,
+            terms: lock.terms,
+            order: *order,
+        };
+        let locks = self.locks.iter().filter(|taken| span.contains(&taken.key)).map(claimed).collect();
+        Some(LockClaim { holding, start, locks, commit_id: TxnId(0), is_detached: false })
+    }
+}

@@ -1,0 +1,104 @@
+//! The gateway's side of locks that outlive their leader: it lists them, and claims them when a range no longer knows their grant.
+//!
+//! ```text
+//!   the loss shows in                        the transaction
+//!   a request for a lock                     reclaims, and sends the request again
+//!   CommitOne, which is refused for good     reclaims, and commits as a new attempt
+//!   a vote of FAST, likewise                 supersedes the other votes by three-phase commit, whose check of the locks reclaims
+//!   the check after the commit ID is drawn   reclaims in that check
+//! ```
+//! The range decides (`participant/reclaim.rs`). Locks on names are not listed, and stay lost.
+
+use super::cut::Part;
+use super::handle::{Locked, Transaction};
+use super::options::{First, Isolation};
+use super::request::Rows;
+use crate::TxnId;
+use crate::api::{KeepLocks, LockMode, LockTerms, LockWait, ReadResult};
+use crate::coordinator::{Claimant, Held};
+use crate::error::{Error, Result, RetryReason};
+use crate::lock::{LockSpec, Owner, is_of_table};
+use quorate_storage::Feature;
+
+impl Transaction {
+    /// Lists the locks that a request has kept. `gets` are the keys of its reads, unless those are scans.
+    pub(super) fn note_taken<'k>(
+        &mut self,
+        rows: &Rows,
+        (mode, wait): (LockMode, LockWait),
+        mut gets: impl Iterator<Item = &'k [u8]>,
+    ) {
+        let Some(attempt) = self.locker.filter(|_| rows.grant.is_some()) else { return };
+        if !self.client.is_networked() || !self.client.version().has(Feature::ReclaimedLocks) {
+            return self.taken.give_up();
+        }
+        self.taken.granted_to(Owner { attempt, start: self.start });
+        let (terms, order) = (self.lock_terms(), self.lock_requests);
+        let lock = LockSpec { mode, terms: LockTerms { keep: KeepLocks::All, ..terms } };
+        for result in rows.results.iter().filter(|_| terms.keep != KeepLocks::Nothing) {
+            match result {
+                ReadResult::Pairs { pairs, .. } => pairs.iter().for_each(|(key, _)| self.taken.note(key, lock, order)),
+                ReadResult::Value(value) => match gets.next() {
+                    Some(key) if is_kept(key, value.is_some(), terms.keep, wait) => self.taken.note(key, lock, order),
+                    Some(_) => {}
+                    None => self.taken.give_up(),
+                },
+            }
+        }
+    }
+
+    /// The transaction as the claimant in a check of its locks at this commit ID, or at 0 if it has none.
+    pub(super) fn claimant(&self, commit_id: TxnId) -> Claimant<'_> {
+        Claimant { taken: &self.taken, commit_id, is_detached: false }
+    }
+
+    /// Reclaims the locks in all ranges that have lost them, and goes on under their new grants. No answer that names an earlier
+    /// grant may be used afterwards.
+    ///
+    /// # Errors
+    /// [`RetryReason::LocksLost`] if a range refuses; [`Error::Unavailable`].
+    #[crate::boxed]
+    pub(super) async fn reclaim_locks(&mut self) -> Result<()> {
+        let lost = Error::Retry(RetryReason::LocksLost);
+        if !self.taken.can_claim() {
+            return Err(lost);
+        }
+        let locks = Vec::from_iter(self.holdings().map(|(span, holding)| (span.clone(), holding)));
+        let held = self.client.coordinator().ask_for_locks(&locks, Some(self.claimant(TxnId(0)))).await?;
+        let mut regained = self.locked.clone();
+        regained.retain(|_, locked| locked.grant.is_none());
+        for Held { range, span, grant } in held {
+            let locked = regained.entry(range).or_insert_with(|| Locked { span: span.clone(), grant: None });
+            locked.cover(span);
+            if *locked.grant.get_or_insert(grant) != grant {
+                return Err(lost);
+            }
+        }
+        self.locked = regained;
+        Ok(())
+    }
+
+    /// Whether the votes for `parts` may take as long as an election. Giving them up would end the locks that they have replaced.
+    ///
+    /// On path FAST that costs nothing, since an abort needs the missing range too. In three phases it keeps the other ranges' keys
+    /// blocked, which is worth it only for a client that does not retry. The votes of a pushed attempt may be in a cycle of waits, which
+    /// their time-out ends.
+    pub(super) fn outlasts_election(&self, parts: &[Part], is_fast: bool) -> bool {
+        let is_pushed = parts.iter().any(|part| part.supersedes.is_some());
+        let is_wanted = is_fast || self.options.isolation == Isolation::ReadCommitted;
+        let is_retried = self.options.first == First::OnlyWrite;
+        self.taken.can_claim() && (self.is_reclaiming || is_wanted && !is_pushed && !is_retried)
+    }
+}
+
+/// Whether a transaction relies on the lock of a key that it has asked for, and found with a value or without.
+fn is_kept(key: &[u8], exists: bool, keep: KeepLocks, wait: LockWait) -> bool {
+    let is_wanted = match keep {
+        KeepLocks::All => true,
+        KeepLocks::Absent => !exists,
+        KeepLocks::Present => exists || !is_of_table(key),
+        KeepLocks::Nothing => false,
+    };
+    // A skipped row shows as absent, and is another transaction's.
+    is_wanted && (exists || wait != LockWait::SkipLocked)
+}
