@@ -10,6 +10,7 @@
 
 use crate::{Attempt, TxnId};
 use quorate_storage::Span;
+use quorate_storage::invariant;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Bound;
 
@@ -85,6 +86,7 @@ impl ReadCache {
         let entry = self.young.points.entry(hash).or_default();
         *entry = entry.merge(promise);
         self.raised(id);
+        invariant!(self.promised(key, id).id >= id, "the promise of a key is lost");
     }
 
     /// Promises every key of `span`, also absent ones, at `id` to `attempt`.
@@ -98,6 +100,7 @@ impl ReadCache {
             self.young.bytes += 2 * (span.start.len() + span.end.len());
         }
         self.raised(id);
+        invariant!(span.start >= span.end || self.promised(&span.start, id).id >= id, "the promise of a span is lost");
     }
 
     /// The promise that covers `key`. Promises below `from` may be left out, so a fresh commit ID needs no search.

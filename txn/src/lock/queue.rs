@@ -7,6 +7,7 @@ use super::Ticket;
 use super::volatile::{Owner, Wake};
 use crate::Attempt;
 use crate::api::{Extent, KeepLocks, LockClass, LockMode, LockTerms};
+use quorate_storage::invariant;
 use smallvec::SmallVec;
 
 /// The number of extents of one key after which an attempt locks all of it, since every request searches them.
@@ -121,7 +122,7 @@ impl LockQueue {
             wanted.lock.terms.extent = Extent::WHOLE;
         }
         if !self.blocks(owner, wanted.lock) {
-            self.holders.push(wanted);
+            self.admit(wanted);
             return true;
         }
         // Age keeps a transaction that is run again from starving. At READ COMMITTED, rows go in the order of arrival.
@@ -129,6 +130,20 @@ impl LockQueue {
         let younger = self.waiters.iter().position(|waiter| is_by_age && waiter.wanted.owner.start > owner.start);
         self.waiters.insert(younger.unwrap_or(self.waiters.len()), Waiter { ticket, wanted });
         false
+    }
+
+    fn admit(&mut self, hold: Hold) {
+        invariant!(
+            self.rivals(hold.owner.attempt, hold.lock).next().is_none(),
+            "two attempts hold locks that conflict"
+        );
+        self.holders.push(hold);
+    }
+
+    /// Whether no waiter could have the key now.
+    pub fn is_settled(&self) -> bool {
+        let mut next = self.waiters.iter().take(if self.is_fair { 1 } else { usize::MAX });
+        next.all(|Waiter { wanted, .. }| self.rivals(wanted.owner.attempt, wanted.lock).next().is_some())
     }
 
     /// Grants the key to the waiters that can have it.
@@ -145,7 +160,7 @@ impl LockQueue {
             self.waiters.remove(place);
             // A weaker lock stays beside a stronger one, since that may be released first.
             if !self.renew(wanted) {
-                self.holders.push(wanted);
+                self.admit(wanted);
             }
             wakes.push(Wake::Granted(ticket));
         }

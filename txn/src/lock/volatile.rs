@@ -16,7 +16,7 @@ use super::{LiveGrants, Ticket};
 use crate::api::{Holding, KeepLocks, LockClass, LockMode, LockTerms};
 use crate::{Attempt, StartId};
 use bincode::{Decode, Encode};
-use quorate_storage::{RangeId, Span};
+use quorate_storage::{RangeId, Span, invariant};
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 
 /// Bytes of a packed lock besides its key.
@@ -117,7 +117,8 @@ impl LockTable {
         }
         let granted = entry.enter(wanted, ticket);
         if !granted {
-            self.waiting.insert(ticket, key.to_vec());
+            let before = self.waiting.insert(ticket, key.to_vec());
+            invariant!(before.is_none(), "a ticket waits in two queues");
         }
         granted
     }
@@ -385,6 +386,13 @@ impl LockTable {
         let shared =
             self.attempts.values().filter(move |known| !is_own(known.grant) || known.grant.number <= self.cut_at);
         shared.map(|known| known.owner.attempt)
+    }
+
+    /// Asserts the invariants that span the whole table.
+    pub fn check(&self) {
+        invariant!(self.list().all(|(_, _, attempt, _)| self.attempts.contains_key(&attempt)), "a lock has no grant");
+        invariant!(self.keys.values().all(LockQueue::is_settled), "a request waits for a lock that is free");
+        invariant!(self.waiting.keys().all(|ticket| self.waits_as(*ticket).is_some()), "a ticket is in no queue");
     }
 
     /// Whether there are no locks and no waits.

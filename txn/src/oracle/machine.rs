@@ -9,6 +9,7 @@ use super::Witness;
 use crate::TxnId;
 use bincode::{Decode, Encode};
 use quorate_storage::NodeId;
+use quorate_storage::invariant;
 
 /// IDs reserved by one log entry.
 pub const WINDOW: u64 = 4 << 20;
@@ -101,6 +102,7 @@ impl Machine {
         }
         let first = self.next;
         self.next += count;
+        invariant!(self.next <= self.limit, "an ID beyond the logged limit is handed out");
         if ask.catalog {
             self.catalog_id = first;
         }

@@ -25,7 +25,7 @@ use super::admit::Block;
 use super::propose::{Applied, Entry, Latched};
 use super::service::{Halt, Participant};
 use super::start::{ATTEMPT_FLOOR, HISTORY_FLOOR};
-use super::state::{Floors, RAISING, WHOLE_RANGE};
+use super::state::{Floors, RAISING, State, WHOLE_RANGE};
 use super::wait::Waiting;
 use crate::TxnId;
 use crate::api::{RecordKey, RegisterState, Reply};
@@ -34,7 +34,7 @@ use crate::mvcc::{self, EntryBatch, Garbage, Sweep};
 use crate::record::{self, Decided, Old};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Expect, Keyspace, keys};
+use quorate_storage::{Expect, Keyspace, invariant, keys};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -84,6 +84,7 @@ impl Participant {
             if !std::mem::replace(&mut raised, true) {
                 self.raise(&view, Floors { history: floor, attempts: TxnId(0) }).await?;
             }
+            invariant!(floor <= self.state.lock().floors.history, "versions are deleted above the history floor");
             self.delete_versions(&view, garbage).await?;
         }
     }
@@ -137,6 +138,11 @@ impl Participant {
             let mut batch = EntryBatch::default();
             tokens.into_iter().for_each(|token| batch.delete(Keyspace::Record, token));
             for Decided { record, participants, .. } in deletable {
+                invariant!(
+                    record.attempt.birth < self.state.lock().floors.attempts,
+                    "a record above the floor is deleted"
+                );
+                invariant!(self.state.lock().intents.get(&record).is_none(), "a record with intents is deleted");
                 batch.delete(Keyspace::Record, record::header_key(&record));
                 if !participants.is_empty() {
                     batch.delete(Keyspace::Record, record::plan_key(&record));
@@ -228,7 +234,12 @@ impl Participant {
             batch.put(Keyspace::Local, keys::local_key(self.range, suffix), floor.0.to_be_bytes().to_vec());
         }
         let entry = Entry { raising: Some(raising), ..Entry::new(view.descriptor.generation, batch) };
-        match self.propose(entry, move |state| state.floors = floors).await? {
+        let raised = move |state: &mut State| {
+            invariant!(state.floors.max(floors) == floors, "a floor falls");
+            invariant!(state.latches.are_released(admitted), "a floor rises above a write in flight");
+            state.floors = floors;
+        };
+        match self.propose(entry, raised).await? {
             Applied::Yes(_) => Ok(()),
             Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
         }

@@ -30,7 +30,7 @@ use crate::timing::LEADER_TRANSFER;
 use bincode::{Decode, Encode};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Error, Feature, Keyspace, RangeId, codec, keys};
+use quorate_storage::{Error, Feature, Keyspace, RangeId, codec, invariant, keys};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -133,6 +133,7 @@ impl Participant {
             return None;
         }
         let mut batch = EntryBatch::default();
+        invariant!(self.state.lock().frozen, "locks are packed while they can change");
         self.pack_unclaimed(range, &mut batch);
         let locks = self.state.lock().locks.pack(from);
         match (!locks.is_empty()).then(|| codec::encode(&Packed { range, locks })) {

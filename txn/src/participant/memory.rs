@@ -9,6 +9,7 @@ use super::service::Participant;
 use super::state::State;
 use crate::Usage;
 use quorate_sort::IndirectSort;
+use quorate_storage::invariant;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -55,6 +56,11 @@ impl Participant {
     fn sweep(&self) -> u64 {
         let (age, Usage { requests, .. }) = self.usage();
         let mut state = self.state.lock();
+        state.locks.check();
+        invariant!(
+            state.is_watched || state.locks.is_empty() && state.intents.is_empty(),
+            "locks or intents are not watched"
+        );
         self.expire_unclaimed(&mut state, age);
         let idle = if state.swept.requests == requests { state.swept.idle.saturating_add(1) } else { 0 };
         state.swept = Swept { requests, idle };

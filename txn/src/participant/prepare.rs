@@ -29,7 +29,7 @@ use crate::record::{self, Header, Intent, Plan};
 use crate::{Attempt, TxnId};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Expect, Keyspace, Span};
+use quorate_storage::{Expect, Keyspace, Span, invariant};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -214,6 +214,9 @@ impl Participant {
             if let Some(record) = superseded {
                 state.resolved(&record);
             }
+            let is_free =
+                |key| state.intents.foreign(key, [holder.record.attempt; 2]).is_none_or(|it| it.state.is_decided());
+            invariant!(holder.keys.single().all(is_free), "two undecided attempts have an intent on one key");
             if holder.state == RegisterState::Prepared {
                 for keys in holder.keys.slices() {
                     state.unlock_keys(holder.record.attempt, keys);
@@ -232,6 +235,10 @@ impl Participant {
         before: Option<&Header>,
         header: &Header,
     ) -> Result<EntryBatch, Halt> {
+        invariant!(
+            before.is_none_or(|it| it.core.state == RegisterState::Pending),
+            "intents follow a vote or a decision"
+        );
         let mut batch = EntryBatch::with_capacity(2 * prepare.writes.len() + 2);
         let header_key = record::header_key(record);
         batch.guard(Keyspace::Record, header_key.clone(), Header::guard(before));

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_storage::range::Admin;
 use quorate_storage::store::{Proposal, Siblings};
-use quorate_storage::{Command, NodeId, Outcome};
+use quorate_storage::{Command, NodeId, Outcome, invariant};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -56,6 +56,10 @@ impl Latched {
         let mut latched = Latched::nothing(participant);
         latched.whole = true;
         latched
+    }
+
+    fn is_held(&self, state: &State) -> bool {
+        (state.frozen || !self.whole) && self.keys.iter().chain(&self.record).all(|key| state.latches.is_held(key))
     }
 }
 
@@ -225,6 +229,11 @@ impl Participant {
                 // The entry was committed in this term after `seen` was handed out: as good as a confirming round.
                 self.confirmed.fetch_max(seen.0, Ordering::AcqRel);
                 let mut state = self.state.lock();
+                invariant!(
+                    latched.as_ref().is_none_or(|it| it.is_held(&state)),
+                    "a latch ended before its entry was applied"
+                );
+                invariant!(wrote.is_none_or(|id| id > state.floor), "a commit is applied at or below the floor");
                 applied(&mut state);
                 self.watch(&mut state);
                 drop(state);

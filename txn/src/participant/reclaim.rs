@@ -33,7 +33,7 @@ use crate::timing::GATEWAY_SILENCE;
 use crate::{Attempt, TxnId};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Error, Feature, Keyspace, RangeId, Span, codec, keys};
+use quorate_storage::{Error, Feature, Keyspace, RangeId, Span, codec, invariant, keys};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -100,6 +100,7 @@ impl Participant {
     /// Adds to an absorption the revocation of the grants that the absorbed range may have lost.
     pub(super) fn revoke_shared(&self, batch: &mut EntryBatch) {
         let state = self.state.lock();
+        invariant!(state.frozen && !state.is_revoking(), "two entries rewrite the live grants");
         if state.logs_revocations {
             let shared: Vec<Attempt> = state.locks.shared_attempts().collect();
             self.put_grants(&state.locks.live_grants(&shared), batch);

@@ -12,7 +12,7 @@ use crate::commit::{Core, Message, Step, step, step_arbiter};
 use crate::mvcc::EntryBatch;
 use crate::record::{self, Header, Plan};
 use quorate_storage::store::{ReplicaView, Siblings};
-use quorate_storage::{Error, Keyspace};
+use quorate_storage::{Error, Keyspace, invariant};
 use std::sync::Arc;
 
 /// How often a transition starts over because the register changed between evaluation and apply.
@@ -110,6 +110,8 @@ impl Participant {
                 Step::Become(core) => core,
                 Step::Corrupt => return Err(corrupt(record, before.as_ref(), message)),
             };
+            invariant!(self.state.lock().latches.is_held(&latch_key(record)), "a register changes without its latch");
+            check_transition(now, core);
             let header = before.map_or_else(|| Header::decided(1, core), |header| header.next(core));
             let applied = if core.state.is_decided() {
                 self.finish(generation, record, before.as_ref(), &header).await?
@@ -197,6 +199,19 @@ impl Participant {
             *news = now;
         }
     }
+}
+
+/// Asserts the invariants of [`crate::commit`] for a change of a register.
+fn check_transition(from: Core, to: Core) {
+    invariant!(!from.state.is_decided(), "a register leaves {:?}", from.state);
+    invariant!(!from.is_fast() || to.state.is_decided(), "a vote of path FAST becomes {:?}", to.state);
+    let is_proposal = |core: Core| matches!(core.state, RegisterState::PreCommit | RegisterState::PreAbort);
+    let is_same_ballot = is_proposal(from) && is_proposal(to) && from.accepted == to.accepted;
+    invariant!(!is_same_ballot || (from.state, from.commit_id) == (to.state, to.commit_id), "a ballot has two values");
+    invariant!(
+        to.state != RegisterState::Committed || to.commit_id >= from.min_commit_id,
+        "a commit is below its vote"
+    );
 }
 
 pub(super) fn at_index(reply: Reply, index: u64) -> Reply {

@@ -42,7 +42,7 @@ use crate::record::{self, Header, Intent, Plan};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
-use quorate_storage::{Error, Keyspace, Span};
+use quorate_storage::{Error, Keyspace, Span, invariant};
 use std::sync::Arc;
 
 /// Bytes of versions and keys after which an entry ends; the rest follows in further entries.
@@ -237,6 +237,7 @@ impl Participant {
         header: &Header,
         keys: &[Vec<u8>],
     ) -> Result<usize, Halt> {
+        invariant!(header.core.state.is_decided(), "the intents of an undecided attempt are resolved");
         let (mut bytes, mut moved, commits) = (0, 0, header.core.state == RegisterState::Committed);
         for (done, key) in keys.iter().enumerate() {
             // Read before the intent: if another entry resolves the intent meanwhile, its version is not mistaken for

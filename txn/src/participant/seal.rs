@@ -20,7 +20,7 @@ use quorate_storage::keys::USER_PREFIX;
 use quorate_storage::range::Admin;
 use quorate_storage::range::merge::{self, MOST_CONTENT_BYTES, Sealed, UNFLUSHED};
 use quorate_storage::store::{Event, ReplicaView};
-use quorate_storage::{Engine, Error, Feature, Keyspace, Op};
+use quorate_storage::{Engine, Error, Feature, Keyspace, Op, invariant};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -138,7 +138,9 @@ impl Participant {
         let entry = Entry::new(view.descriptor.generation, batch);
         // Before the proposal: the new generation is published before this task learns of it.
         self.set_ready(false);
-        let applied = self.propose(Entry { admin: Some(Admin::Seal), latched: Some(latched), ..entry }, |_| {}).await;
+        let entry = Entry { admin: Some(Admin::Seal), latched: Some(latched), ..entry };
+        let applied =
+            self.propose(entry, |state| invariant!(state.intents.is_empty(), "a sealed range has intents")).await;
         // After an unknown outcome the participant has stopped.
         let is_sealed = matches!(applied, Ok(Applied::Yes(_)));
         self.set_ready(!is_sealed);

@@ -17,7 +17,7 @@ use quorate_storage::mutation::planted;
 use quorate_storage::range::Admin;
 use quorate_storage::range::merge::UNFLUSHED;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Feature, RangeId};
+use quorate_storage::{Feature, RangeId, invariant};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -150,6 +150,7 @@ impl State {
 
     /// Drops the state of the keys from `key` on, including their locks: they belong to another range now.
     fn forget_from(&mut self, key: &[u8]) {
+        invariant!(self.astride(key).next().is_none(), "a split separates a record from its intents or locks");
         let moved: Vec<RecordKey> = self
             .intents
             .holders()

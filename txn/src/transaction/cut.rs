@@ -21,7 +21,7 @@ use crate::mvcc::piece;
 use crate::router::Route;
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::range::MAX_COMMAND_BYTES;
-use quorate_storage::{Feature, Span};
+use quorate_storage::{Feature, Span, invariant};
 use std::sync::Arc;
 
 /// Maximum bytes of one key and its value. The rest of a proposal is left for the key's copies in guards, and for the
@@ -115,6 +115,7 @@ impl Transaction {
 
     /// Groups writes and reads by range. Reads in ranges without writes are returned separately.
     pub(super) async fn cut(&mut self) -> Result<(Vec<Part>, Vec<ReadSpan>)> {
+        invariant!(!self.is_deferred(), "a transaction commits before its S is chosen");
         self.bound_reads();
         self.reads.settle();
         if !self.overlay.spilled.is_empty() {

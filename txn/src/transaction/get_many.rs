@@ -21,6 +21,7 @@ use crate::router::{Route, waves};
 use bytes::Bytes;
 use futures::future::try_join_all;
 use quorate_storage::RangeId;
+use quorate_storage::invariant;
 use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -291,6 +292,11 @@ impl Transaction {
             }
             round.missing.sort_unstable();
         }
+        let answered = round.found.iter().map(|(asked, _)| asked.len());
+        invariant!(
+            answered.sum::<usize>() + round.missing.len() == wanted.len(),
+            "a key is neither answered nor asked again"
+        );
         round.missing.extend_from_slice(postponed);
         self.get_width = round.next_width();
         Ok(round)

@@ -24,7 +24,7 @@ use crate::oracle::{CommitIds, Reading};
 use crate::router::Wish;
 use crate::{Attempt, Columns, CommitToken, ReadSpan, StartId, TxnId};
 use quorate_storage::mutation::planted;
-use quorate_storage::{Feature, RangeId, Span};
+use quorate_storage::{Feature, RangeId, Span, invariant};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -278,6 +278,7 @@ impl Transaction {
     /// Continues as another attempt.
     pub(super) fn become_attempt(&mut self, attempt: Attempt) {
         if attempt != self.attempt {
+            invariant!(attempt.counter > self.attempt.counter, "an attempt is used again");
             self.attempt = attempt;
             self.client.open().goes_on(self.first, attempt);
         }
@@ -378,6 +379,7 @@ impl Transaction {
     /// Moves to a new S at READ COMMITTED. Earlier reads that must stay valid are checked against their own S. When
     /// there are too many, all are refreshed to the new S and merged into one bounded set.
     pub(super) async fn move_read_id(&mut self, to: TxnId) -> Result<()> {
+        invariant!(!self.has_postponed(), "S moves while a lock is postponed");
         let before = std::mem::replace(&mut self.read_id, to);
         self.locks_at_read_id = self.lock_requests;
         if self.promised.is_empty() {
@@ -474,6 +476,7 @@ impl Transaction {
     pub fn rollback_to(&mut self, mark: Mark) {
         let before = self.overlay.writes();
         self.overlay.undo(mark.writes);
+        invariant!(self.overlay.mark() <= mark.writes, "a write outlasts the rollback to a mark before it");
         self.reads.undo(mark.writes);
         if self.options.isolation == Isolation::ReadCommitted {
             self.catalog.undo(mark.relied);
