@@ -5,7 +5,7 @@
 //!          trust (the certificates of servers outside the cluster)
 //!   what:  transport (Transport, Handler, Message, NetError)  frame (bytes on a stream)             codec (bincode, bounded)
 //!   how:   quic (real sockets)                                loopback (one process, no sockets)
-//!          datagrams (their count)
+//!          relay (through a third node)                       datagrams (their count)
 //!   when:  runtime (the only source of time, tasks and randomness)           process (whose they are, in a simulation)
 //!          backoff (pauses between retries)     long_work (keeps workers free)     scheduler (the slices of threads)
 //! ```
@@ -35,6 +35,7 @@ pub mod long_work;
 pub mod loopback;
 pub mod process;
 pub mod quic;
+mod relay;
 pub mod runtime;
 pub mod scheduler;
 mod stream;
@@ -49,6 +50,7 @@ pub use join::{JoinError, JoinHandler, JoinReply, JoinRequest};
 pub use loopback::Hub;
 pub use process::Process;
 pub use quic::QuicTransport;
+pub use relay::{Relay, Route};
 pub use runtime::Runtime;
 pub use token::{JoinToken, TokenError};
 pub use transport::{

@@ -7,4 +7,5 @@ mod join;
 mod long_work;
 mod narrow;
 mod quic;
+mod relay;
 mod support;

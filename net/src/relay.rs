@@ -1,0 +1,369 @@
+//! A transport that reaches some peers through a third node.
+//!
+//! ```text
+//!   n1 ── to n3: [n3, kind, deadline] payload ──► n2 ── from n1: [n1, kind, deadline] payload ──► n3
+//! ```
+//! The receiver's [`Handler`] gets the message as one of its first sender, at the priority of its kind. The third node vouches
+//! for the sender, as members trust each other. The layer above chooses the [`Route`] to each peer, and must not choose a
+//! detour while a peer may be of a release without this file. Kinds from `0xff00` on are reserved.
+//!
+//! Invariant: a message passes at most one other node, so none travels in a circle.
+//! Invariant: a forwarded call keeps the meaning of [`NetError::maybe_delivered`].
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use futures::future::{BoxFuture, Either, select};
+use tokio::sync::watch;
+
+use crate::transport::{ChunkSource, Handler, Message, NetError, PeerId, Priority, Transport, Versions};
+
+/// The first of the three kinds, one for each of [`PRIORITIES`], that a third node is to pass on.
+const OUTBOUND: u16 = 0xff00;
+/// The first of the three kinds that a third node has passed on.
+const INBOUND: u16 = 0xff03;
+const PRIORITIES: [Priority; 3] = [Priority::Control, Priority::Ordinary, Priority::Bulk];
+
+/// The first byte of a third node's answer.
+mod outcome {
+    pub const ANSWERED: u8 = 0;
+    pub const UNREACHABLE: u8 = 1;
+    pub const BUSY: u8 = 2;
+    pub const REFUSED: u8 = 3;
+    pub const DEADLINE: u8 = 4;
+    pub const LOST: u8 = 5;
+}
+
+/// The way to a peer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Route {
+    /// Over the connection to it.
+    #[default]
+    Direct,
+    /// Through this other node.
+    Via(PeerId),
+    /// None: the peer counts as unreachable, although it may be connected.
+    Closed,
+}
+
+/// Sends over another transport, by the route that is set for each peer.
+pub struct Relay {
+    direct: Arc<dyn Transport>,
+    /// The routes that are not direct.
+    routes: watch::Sender<BTreeMap<PeerId, Route>>,
+    /// Weak, because the handler leads back here.
+    handler: OnceLock<Weak<dyn Handler>>,
+}
+
+impl Relay {
+    /// A relay whose routes are all direct.
+    #[must_use]
+    pub fn new(direct: Arc<dyn Transport>) -> Arc<Relay> {
+        Arc::new(Relay { direct, routes: watch::Sender::default(), handler: OnceLock::new() })
+    }
+
+    /// The handler to give to the direct transport. It passes on what is meant for others, and leaves the rest to `handler`.
+    ///
+    /// # Panics
+    /// When it is called twice.
+    #[must_use]
+    pub fn receiver(&self, handler: Arc<dyn Handler>) -> Arc<dyn Handler> {
+        assert!(self.handler.set(Arc::downgrade(&handler)).is_ok(), "a node has one handler");
+        Arc::new(Receiver { direct: self.direct.clone(), handler })
+    }
+
+    /// The transport that ignores the routes.
+    #[must_use]
+    pub fn direct(&self) -> &dyn Transport {
+        self.direct.as_ref()
+    }
+
+    /// The present route to a peer.
+    #[must_use]
+    pub fn route(&self, peer: PeerId) -> Route {
+        self.routes.borrow().get(&peer).copied().unwrap_or_default()
+    }
+
+    /// Replaces all routes; those that are not given are direct. Calls on a route that is given up end as lost.
+    pub fn set_routes(&self, mut routes: BTreeMap<PeerId, Route>) {
+        routes.retain(|_, route| *route != Route::Direct);
+        self.routes.send_if_modified(|former| std::mem::replace(former, routes) != *former);
+    }
+
+    /// Calls a peer through `third`, whatever its route is.
+    ///
+    /// # Errors
+    /// As [`Transport::call`].
+    pub async fn call_via(
+        &self,
+        third: PeerId,
+        to: PeerId,
+        message: Message,
+        deadline: Duration,
+    ) -> Result<Bytes, NetError> {
+        open_answer(to, self.direct.call(third, self.outbound(to, &message, deadline), deadline).await)
+    }
+
+    fn outbound(&self, to: PeerId, message: &Message, deadline: Duration) -> Message {
+        let handler = self.handler.get().and_then(Weak::upgrade);
+        let priority = handler.and_then(|handler| handler.priority(message.kind)).unwrap_or(Priority::Ordinary);
+        let label = Label { peer: to, kind: message.kind, deadline };
+        Message { kind: OUTBOUND + priority as u16, payload: label.before(&message.payload) }
+    }
+
+    /// Waits for `work` until another route replaces the one that it has taken. A connection over a cut link would take
+    /// many seconds to end. A detour that is merely needed no more still works.
+    async fn while_routed(
+        &self,
+        to: PeerId,
+        taken: Route,
+        work: impl Future<Output = Result<Bytes, NetError>>,
+    ) -> Result<Bytes, NetError> {
+        let mut routes = self.routes.subscribe();
+        let replaced = async { drop(routes.wait_for(|routes| routes.get(&to).is_some_and(|it| *it != taken)).await) };
+        match select(pin!(work), pin!(replaced)).await {
+            Either::Left((answer, _)) => answer,
+            Either::Right(_) => Err(NetError::Lost { peer: to }),
+        }
+    }
+
+    /// A measure of the way to a peer. The second half of a detour is taken to be as long as the first.
+    fn along(&self, peer: PeerId, measure: impl Fn(PeerId) -> Option<Duration>) -> Option<Duration> {
+        match self.route(peer) {
+            Route::Direct => measure(peer),
+            Route::Via(third) => Some(measure(third)? * 2),
+            Route::Closed => None,
+        }
+    }
+}
+
+#[async_trait]
+impl Transport for Relay {
+    fn send(&self, to: PeerId, message: Message) {
+        match self.route(to) {
+            Route::Direct => self.direct.send(to, message),
+            Route::Via(third) => self.direct.send(third, self.outbound(to, &message, Duration::ZERO)),
+            Route::Closed => {}
+        }
+    }
+
+    async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError> {
+        let route = self.route(to);
+        let answer = match route {
+            Route::Direct => self.direct.call(to, message, deadline),
+            Route::Via(third) => Box::pin(self.call_via(third, to, message, deadline)),
+            Route::Closed => return Err(NetError::Unreachable { peer: to }),
+        };
+        self.while_routed(to, route, answer).await
+    }
+
+    async fn send_bulk(
+        &self,
+        to: PeerId,
+        kind: u16,
+        header: Bytes,
+        chunks: &mut dyn ChunkSource,
+    ) -> Result<Bytes, NetError> {
+        let route = self.route(to);
+        let answer = async {
+            match route {
+                Route::Direct => self.direct.send_bulk(to, kind, header, chunks).await,
+                Route::Via(third) => {
+                    let outer = self.outbound(to, &Message { kind, payload: header }, Duration::ZERO);
+                    open_answer(to, self.direct.send_bulk(third, outer.kind, outer.payload, chunks).await)
+                }
+                Route::Closed => Err(NetError::Unreachable { peer: to }),
+            }
+        };
+        self.while_routed(to, route, answer).await
+    }
+
+    fn set_peer(&self, peer: PeerId, addresses: Vec<SocketAddr>) {
+        self.direct.set_peer(peer, addresses);
+    }
+
+    fn remove_peer(&self, peer: PeerId) {
+        self.direct.remove_peer(peer);
+    }
+
+    fn reachable(&self) -> Vec<(PeerId, bool)> {
+        let connected = self.direct.reachable();
+        let is_reached = |peer, is_connected| match self.route(peer) {
+            Route::Direct => is_connected,
+            Route::Via(third) => connected.contains(&(third, true)),
+            Route::Closed => false,
+        };
+        connected.iter().map(|(peer, is_connected)| (*peer, is_reached(*peer, *is_connected))).collect()
+    }
+
+    fn round_trip(&self, peer: PeerId) -> Option<Duration> {
+        self.along(peer, |next| self.direct.round_trip(next))
+    }
+
+    fn shortest_round_trip(&self, peer: PeerId) -> Option<Duration> {
+        self.along(peer, |next| self.direct.shortest_round_trip(next))
+    }
+
+    fn local_addr(&self) -> SocketAddr {
+        self.direct.local_addr()
+    }
+
+    async fn close(&self) {
+        self.direct.close().await;
+    }
+}
+
+/// The bytes before the payload of a forwarded message.
+struct Label {
+    /// The receiver on the way to the third node, and the sender from there on.
+    peer: PeerId,
+    kind: u16,
+    /// Zero unless the message is a call.
+    deadline: Duration,
+}
+
+impl Label {
+    const BYTES: usize = 14;
+
+    fn before(&self, payload: &[u8]) -> Bytes {
+        let mut bytes = BytesMut::with_capacity(Label::BYTES + payload.len());
+        bytes.put_u64_le(self.peer.0);
+        bytes.put_u16_le(self.kind);
+        bytes.put_u32_le(u32::try_from(self.deadline.as_millis()).unwrap_or(u32::MAX));
+        bytes.put_slice(payload);
+        bytes.freeze()
+    }
+
+    /// Takes the label off the front of `bytes`.
+    fn take(bytes: &mut Bytes) -> Option<Label> {
+        Some(Label {
+            peer: PeerId(bytes.try_get_u64_le().ok()?),
+            kind: bytes.try_get_u16_le().ok()?,
+            deadline: Duration::from_millis(bytes.try_get_u32_le().ok()?.into()),
+        })
+    }
+}
+
+/// A third node's answer, which tells how its own call has ended.
+fn seal_answer(answer: Result<Bytes, NetError>) -> Bytes {
+    let (outcome, rest) = match answer {
+        Ok(answer) => (outcome::ANSWERED, answer),
+        Err(NetError::Busy { .. }) => (outcome::BUSY, Bytes::new()),
+        Err(NetError::Refused(reason)) => (outcome::REFUSED, reason.into()),
+        Err(NetError::Deadline) => (outcome::DEADLINE, Bytes::new()),
+        Err(error) if error.maybe_delivered() => (outcome::LOST, Bytes::new()),
+        Err(_) => (outcome::UNREACHABLE, Bytes::new()),
+    };
+    [&[outcome], &rest[..]].concat().into()
+}
+
+fn open_answer(peer: PeerId, sealed: Result<Bytes, NetError>) -> Result<Bytes, NetError> {
+    let mut sealed = sealed?;
+    match sealed.try_get_u8() {
+        Ok(outcome::ANSWERED) => Ok(sealed),
+        Ok(outcome::UNREACHABLE) | Err(_) => Err(NetError::Unreachable { peer }),
+        Ok(outcome::BUSY) => Err(NetError::Busy { peer }),
+        Ok(outcome::REFUSED) => Err(NetError::Refused(String::from_utf8_lossy(&sealed).into_owned())),
+        Ok(outcome::DEADLINE) => Err(NetError::Deadline),
+        Ok(_) => Err(NetError::Lost { peer }),
+    }
+}
+
+/// The receiving half of a relay.
+struct Receiver {
+    direct: Arc<dyn Transport>,
+    handler: Arc<dyn Handler>,
+}
+
+/// The next step of a message.
+enum Hop {
+    /// To the handler, as a message of this sender.
+    Here(PeerId, Message),
+    /// To this peer, with the caller's deadline.
+    Onward(PeerId, Message, Duration),
+    /// The message is damaged, or comes from a refused peer.
+    Nowhere,
+}
+
+impl Receiver {
+    fn hop(&self, from: PeerId, Message { kind, mut payload }: Message) -> Hop {
+        if kind < OUTBOUND {
+            return Hop::Here(from, Message { kind, payload });
+        }
+        let Some(label) = Label::take(&mut payload).filter(|_| self.handler.refusal(from).is_none()) else {
+            return Hop::Nowhere;
+        };
+        if kind >= INBOUND {
+            return Hop::Here(label.peer, Message { kind: label.kind, payload });
+        }
+        let payload = Label { peer: from, ..label }.before(&payload);
+        Hop::Onward(label.peer, Message { kind: kind - OUTBOUND + INBOUND, payload }, label.deadline)
+    }
+}
+
+#[async_trait]
+impl Handler for Receiver {
+    fn on_message(&self, from: PeerId, message: Message) {
+        match self.hop(from, message) {
+            Hop::Here(from, message) => self.handler.on_message(from, message),
+            Hop::Onward(to, message, _) => self.direct.send(to, message),
+            Hop::Nowhere => {}
+        }
+    }
+
+    // Not `async`, so that an ordinary call is boxed once.
+    fn on_call<'this, 'call>(&'this self, from: PeerId, message: Message) -> BoxFuture<'call, Bytes>
+    where
+        'this: 'call,
+    {
+        match self.hop(from, message) {
+            Hop::Here(from, message) => self.handler.on_call(from, message),
+            Hop::Onward(to, message, deadline) => {
+                Box::pin(async move { seal_answer(self.direct.call(to, message, deadline).await) })
+            }
+            Hop::Nowhere => Box::pin(async { Bytes::new() }),
+        }
+    }
+
+    async fn on_bulk(&self, from: PeerId, kind: u16, header: Bytes, chunks: &mut dyn ChunkSource) -> Bytes {
+        match self.hop(from, Message { kind, payload: header }) {
+            Hop::Here(from, header) => self.handler.on_bulk(from, header.kind, header.payload, chunks).await,
+            Hop::Onward(to, header, _) => {
+                seal_answer(self.direct.send_bulk(to, header.kind, header.payload, chunks).await)
+            }
+            Hop::Nowhere => Bytes::new(),
+        }
+    }
+
+    fn priority(&self, kind: u16) -> Option<Priority> {
+        match kind.checked_sub(OUTBOUND) {
+            Some(place) => Some(PRIORITIES[usize::from(place) % PRIORITIES.len()]),
+            None => self.handler.priority(kind),
+        }
+    }
+
+    fn versions(&self) -> Versions {
+        self.handler.versions()
+    }
+
+    fn on_superseded(&self) {
+        self.handler.on_superseded();
+    }
+
+    fn on_removed(&self) {
+        self.handler.on_removed();
+    }
+
+    fn on_other_cluster(&self, from: SocketAddr) {
+        self.handler.on_other_cluster(from);
+    }
+
+    fn refusal(&self, peer: PeerId) -> Option<String> {
+        self.handler.refusal(peer)
+    }
+}
