@@ -7,6 +7,21 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations: { summary: "No node reaches node {{ $labels.peer }}" }
+      - alert: QuorateLinkCut
+        expr: max by (job, link) (quorate_health_cut_link) > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations: { summary: "The link {{ $labels.link }} between two nodes is cut" }
+      - alert: QuorateNodeSlow
+        expr: max by (job, node) (quorate_health_slow_node) > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations: { summary: "Node {{ $labels.node }} answers much later than the others; see quorate.warnings" }
+      - alert: QuorateNodeDiskSlow
+        expr: max by (job, node) (quorate_health_slow_disk) > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations: { summary: "The disk of node {{ $labels.node }} hangs, or is much slower than the others" }
       - alert: QuorateScrapeFails
         expr: up{job="quorate"} == 0
         for: 1m

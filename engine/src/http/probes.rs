@@ -31,6 +31,7 @@ pub(super) async fn ready(site: &Site, node: &Node) -> Answer {
     if node.is_draining() {
         reasons.push("the node is draining".to_owned());
     }
+    reasons.extend(node.impairment());
     let client = node.gateway().client.clone();
     if let Some(Ok(_)) = site.runtime.timeout(ASKING, client.oracle().read_id()).await {
         *site.probes.0.lock() = Some(site.runtime.now());

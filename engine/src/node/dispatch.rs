@@ -1,6 +1,7 @@
 //! Dispatches incoming messages: Raft envelopes to the store, calls to the transaction layer, images.
 
 use super::health::lagging::LAGGING;
+use super::health::prober::{PROBE, Prober};
 use super::health::warnings::Stranger;
 use super::health::work::Counters;
 use super::membership::gate::{BULK_RAFT, CONTROL_RAFT, GREET, Gate};
@@ -62,6 +63,7 @@ pub(crate) struct Dispatch {
     pub(super) epoch: u64,
     pub(super) members: Arc<Members>,
     pub(super) gate: Arc<Gate>,
+    pub(super) prober: Arc<Prober>,
     pub(super) draining: CancellationToken,
     pub(super) stranger: watch::Sender<Option<Stranger>>,
     pub(super) runtime: Runtime,
@@ -141,7 +143,7 @@ impl Handler for Dispatch {
 
     fn priority(&self, kind: u16) -> Option<Priority> {
         self.store.version().has(Feature::Priorities).then_some(match kind {
-            CONTROL_RAFT | GREET | kind::ORACLE | kind::TERM | kind::ALIVE => Priority::Control,
+            CONTROL_RAFT | GREET | PROBE | kind::ORACLE | kind::TERM | kind::ALIVE => Priority::Control,
             BULK_RAFT => Priority::Bulk,
             _ => Priority::Ordinary,
         })
@@ -189,6 +191,9 @@ impl Handler for Dispatch {
         }
         if message.kind == GREET {
             return self.gate.answer(NodeId(from.0), &message.payload).unwrap_or_default();
+        }
+        if message.kind == PROBE {
+            return self.prober.answer(NodeId(from.0), &message.payload);
         }
         if message.kind == KNOWN_VERSION {
             return codec::encode(&self.store.version().known()).into();

@@ -3,12 +3,12 @@
 //! The Raft thread only hands notices over; tasks act on them. A participant that learns late of the end of its term
 //! does no harm: it compares the published term and role with its own at every request.
 
+use super::faults::Faults;
 use super::images;
 use super::membership::gate;
-use super::start::deferred_transport::LateTransport;
 use super::start::running::Tasks;
 use quorate_net::runtime::Runtime;
-use quorate_net::{PeerId, Transport};
+use quorate_net::{PeerId, Relay, Transport};
 use quorate_storage::store::{EffectSink, Marks, Notice, RaftMessage, Urgency};
 use quorate_storage::{ClusterVersion, Engine, NodeId, StoreHandle};
 use quorate_txn::participant::Participants;
@@ -19,16 +19,21 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 /// Receives the store's effects on the Raft thread.
 pub(super) struct Sink {
-    transport: Arc<LateTransport>,
+    transport: Arc<Relay>,
     notices: UnboundedSender<Notice>,
     marks: Arc<Marks>,
     version: ClusterVersion,
+    faults: Arc<Faults>,
 }
 
 impl Sink {
-    pub(super) fn new(transport: Arc<LateTransport>, store: &StoreHandle) -> (Sink, UnboundedReceiver<Notice>) {
+    pub(super) fn new(
+        transport: Arc<Relay>,
+        store: &StoreHandle,
+        faults: Arc<Faults>,
+    ) -> (Sink, UnboundedReceiver<Notice>) {
         let (notices, receiver) = unbounded_channel();
-        (Sink { transport, notices, marks: store.marks().clone(), version: store.version().clone() }, receiver)
+        (Sink { transport, notices, marks: store.marks().clone(), version: store.version().clone(), faults }, receiver)
     }
 }
 
@@ -44,6 +49,10 @@ impl EffectSink for Sink {
         // A node that is stopping has dropped the receiver, and needs no notice.
         drop(self.notices.send(notice));
     }
+
+    fn appended(&mut self) {
+        self.faults.delay_fsync();
+    }
 }
 
 /// Acts on the store's notices.
@@ -51,7 +60,7 @@ pub(super) struct Leases {
     pub(super) engine: Arc<dyn Engine>,
     pub(super) monitor: Arc<quorate_exec::monitor::Monitor>,
     pub(super) store: StoreHandle,
-    pub(super) transport: Arc<LateTransport>,
+    pub(super) transport: Arc<Relay>,
     pub(super) tasks: Tasks,
     pub(super) runtime: Runtime,
 }

@@ -23,7 +23,8 @@
 //! | `dispatch.rs`, `leases.rs`, `images.rs` | incoming messages; the store's notices; transfers of images |
 //! | `membership/` | joining, the cluster version, rejoining after lost data, recovery from a lost quorum |
 //! | `placement/` | moves, splits and merges ranges |
-//! | `health/` | status, metrics and warnings for operators; the scrub and CHECK |
+//! | `health/` | finds sick nodes and cut links; status, metrics and warnings for operators; the scrub and CHECK |
+//! | `faults.rs` | cut links and a slow disk on purpose |
 //! | `upkeep/` | periodic work: ticks, the address book, old versions, certificates, disk space |
 //! | `settings.rs`, `passwords.rs`, `isolation.rs` | the settings of the cluster |
 //!
@@ -31,6 +32,7 @@
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
 
 mod dispatch;
+mod faults;
 mod health;
 mod images;
 mod isolation;
@@ -114,6 +116,8 @@ pub(crate) struct Inner {
     founded: bool,
     pub(crate) members: Arc<Members>,
     gate: Arc<membership::gate::Gate>,
+    prober: Arc<health::prober::Prober>,
+    faults: Arc<faults::Faults>,
     /// The values that this node was started with.
     own_settings: ClusterSettings,
     /// The settings in effect. Held for a copy.

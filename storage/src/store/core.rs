@@ -179,6 +179,11 @@ impl Store {
                     peer.campaign();
                 }
             }
+            Event::Depose { range, term } => {
+                if let Some(peer) = self.touch(range).filter(|peer| peer.term() == term) {
+                    peer.depose_leader();
+                }
+            }
             Event::Sought { range } => self.on_sought(range),
             Event::ImageOffered { header, reply } => self.on_image_offered(&header, reply),
             Event::ImageArrived { image, reply } => self.on_image(image, reply),

@@ -90,10 +90,11 @@ pub fn raft_loop(
         loop {
             loop {
                 let began = clock();
+                views.passes.begin(Some(began));
                 let work = store.process(sink)?;
                 if store.take_appended() {
                     fsync = clock().duration_since(began);
-                    views.syncs.lock().add(fsync);
+                    views.passes.synced(fsync);
                 }
                 if work.is_empty() {
                     break;
@@ -107,6 +108,7 @@ pub fn raft_loop(
             if store.is_stopped() {
                 return Ok(());
             }
+            views.passes.begin(None);
             let Some(first) = inbox.first.take().or_else(|| inbox.receiver.recv().ok()) else {
                 return Ok(());
             };
@@ -247,6 +249,7 @@ pub async fn raft_task(
     tasks: tokio::sync::mpsc::UnboundedSender<Vec<ApplyTask>>,
     sink: &mut dyn EffectSink,
     pace: &mut dyn Pace,
+    clock: impl Fn() -> Instant,
 ) -> Result<(), Error> {
     let views = store.views.clone();
     loop {
@@ -254,7 +257,11 @@ pub async fn raft_task(
         let passed = guarded(|| store.process(&mut DeferringSink { sink, deferred: &mut deferred }));
         let work = passed.inspect_err(|error| views.fail(error))?;
         if deferred.waits {
+            let began = clock();
+            views.passes.begin(Some(began));
             pace.appended().await;
+            views.passes.synced(clock().duration_since(began));
+            views.passes.begin(None);
         }
         for effect in deferred.effects {
             match effect {

@@ -78,6 +78,13 @@ pub enum Event {
         /// The range.
         range: RangeId,
     },
+    /// Campaign although the leader of this term is heard, as if it had handed over.
+    Depose {
+        /// The range.
+        range: RangeId,
+        /// The term; nothing happens in a later one.
+        term: u64,
+    },
     /// A request waits for a leader of the range, whose last one is silent.
     Sought {
         /// The range.

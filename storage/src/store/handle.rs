@@ -4,7 +4,7 @@ use super::event::{ApplyResult, ChangeOutcome, Results};
 use super::{Event, Lease, Proposal, Views};
 use crate::range::image::{Image, ImageHeader};
 use crate::range::{MAX_COMMAND_BYTES, MemberChange};
-use crate::{ClusterVersion, Command, Error, Histogram, NodeId, Outcome, RangeDescriptor, RangeId};
+use crate::{ClusterVersion, Command, Error, NodeId, Outcome, RangeDescriptor, RangeId};
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -56,7 +56,7 @@ impl StoreHandle {
     /// Sends an event if the channel has room, without blocking. For events that the sender repeats anyway (Raft
     /// messages).
     pub fn try_send(&self, event: Event) -> bool {
-        let sent = self.sender.try_send(event).is_ok();
+        let sent = !self.views.passes.is_shedding() && self.sender.try_send(event).is_ok();
         self.wake.notify_one();
         sent
     }
@@ -127,11 +127,6 @@ impl StoreHandle {
     /// The history of this store's log, and of those of its peers.
     pub fn marks(&self) -> &Arc<super::Marks> {
         &self.views.marks
-    }
-
-    /// How long the synced appends to the log have taken.
-    pub fn syncs(&self) -> Histogram {
-        self.views.syncs.lock().clone()
     }
 
     /// The number of Raft entries that this store has appended to its log, as leader and as follower.

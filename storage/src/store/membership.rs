@@ -23,7 +23,7 @@ use crate::mutation::planted;
 use crate::range::{ChangeRefusal, MemberChange, ReplicaChange, raft_change};
 use crate::{Error, NodeId, RangeDescriptor, RangeId, ReplicaId, ReplicaRole, codec};
 use raft::ProgressState;
-use raft::eraftpb::ConfChangeV2;
+use raft::eraftpb::{ConfChangeV2, Message, MessageType};
 use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
@@ -180,6 +180,18 @@ impl Peer {
             self.node.transfer_leader(replica.0);
             self.observe();
         }
+    }
+
+    /// Campaigns with the votes of a transfer, which voters grant even while they hear their leader. Only a follower that
+    /// votes does so.
+    pub(super) fn depose_leader(&mut self) {
+        let (to, from) = (self.replica.0, self.node.raft.leader_id);
+        let mut order = Message { to, from, term: self.term(), ..Message::default() };
+        order.set_msg_type(MessageType::MsgTimeoutNow);
+        if let Err(error) = self.node.step(order) {
+            tracing::debug!(range = %self.range, %error, "campaign refused");
+        }
+        self.observe();
     }
 }
 

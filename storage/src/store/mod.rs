@@ -11,6 +11,7 @@
 //!   interface   handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
 //!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
 //!               atomic.rs (proposals for several ranges, all or none)   apply_queue.rs (to the applier)
+//!               passes.rs (their times)
 //!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs   merges.rs
 //!   idleness    sleep.rs (of ranges)   neighbours.rs (heartbeats of nodes)
 //!   messages    message.rs   envelope.rs   validate.rs   outbox.rs (priorities)
@@ -76,6 +77,7 @@ mod message;
 mod neighbours;
 mod open;
 mod outbox;
+mod passes;
 mod peer;
 mod process;
 mod replica_log;

@@ -9,8 +9,8 @@
 
 use super::Lease;
 use super::handle::{ReplicaView, Role};
-use crate::{Error, Histogram, NodeId, RangeDescriptor, RangeId, invariant};
-use parking_lot::{Mutex, RwLock};
+use crate::{Error, NodeId, RangeDescriptor, RangeId, invariant};
+use parking_lot::RwLock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -38,8 +38,7 @@ pub struct Views {
     pub(super) marks: Arc<super::Marks>,
     pub(super) captures: super::checksum::Captures,
     pub(super) damage: super::damage::DamagedReplicas,
-    /// The durations of the passes that synced the log. Locked for one addition or copy.
-    pub(super) syncs: Mutex<Histogram>,
+    pub(super) passes: super::passes::Passes,
     /// The entries that were appended to the log.
     pub(super) entries: AtomicU64,
 }

@@ -1,7 +1,8 @@
 //! A cluster works around a sick node or link, and does not take a slow world for one.
 
 use futures::future::join_all;
-use quorate_storage::{RangeId, Role};
+use quorate_storage::mutation::assert_noticed;
+use quorate_storage::{FIRST_USER_RANGE, RangeId, Role};
 use quorate_tests::simulation::fault::{Fault, Kind};
 use quorate_tests::simulation::grey::{self, GRACE, Sickness};
 use quorate_tests::simulation::{Path, Plan, World};
@@ -58,6 +59,52 @@ async fn the_others_commit_beside_a_slow_disk() {
 #[tokio::test(start_paused = true)]
 async fn the_others_commit_beside_a_hung_disk() {
     endures(Kind::HungFsync, 3).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn nodes_without_a_replica_commit_beside_a_hung_disk() {
+    endures(Kind::HungFsync, 5).await;
+}
+
+/// A range with very many locks is not handed over.
+#[tokio::test(start_paused = true)]
+async fn a_sick_leader_that_cannot_hand_over_is_deposed() {
+    let world = form(3).await;
+    let (node, runtime) = world.running(1).unwrap();
+    let rows = "CREATE TABLE t (a TEXT PRIMARY KEY); CREATE TABLE u (a INT PRIMARY KEY); \
+        INSERT INTO t SELECT repeat('a', 1000) || n FROM generate_series(1, 700) n";
+    node.db().batch(rows).await.unwrap();
+    sleep(10 * SECOND).await;
+    let holder = node.db().session().await.unwrap();
+    holder.batch("BEGIN ISOLATION LEVEL READ COMMITTED; SELECT FROM t FOR UPDATE").await.unwrap();
+    let (sick, _) = leaders(&world)[&FIRST_USER_RANGE];
+    let writer = runtime.spawn(async move {
+        for row in 0.. {
+            drop(node.db().batch(&format!("INSERT INTO u VALUES ({row})")).await);
+            sleep(SECOND / 4).await;
+        }
+    });
+    Sickness::SlowFsync(sick, SECOND / 2).afflict(&world, GRACE).await;
+    assert!(leaders(&world).values().all(|(at, _)| *at != sick), "{:?}", leaders(&world));
+    writer.abort();
+    drop(holder);
+    assert_eq!(world.observed(), Vec::<String>::new());
+    world.end().await;
+}
+
+#[test]
+fn followers_that_wait_for_a_sick_leader_are_noticed() {
+    assert_noticed("sick-leader-kept", a_sick_leader_that_cannot_hand_over_is_deposed);
+}
+
+#[test]
+fn nodes_that_keep_to_a_cut_link_are_noticed() {
+    assert_noticed("cut-link-kept", all_nodes_commit_though_none_is_reached_by_all);
+}
+
+#[test]
+fn requests_that_wait_at_a_hung_node_are_noticed() {
+    assert_noticed("hung-node-reached", nodes_without_a_replica_commit_beside_a_hung_disk);
 }
 
 /// The place of each range's leader, with its term.

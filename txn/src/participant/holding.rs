@@ -26,7 +26,7 @@ use crate::Attempt;
 use crate::api::{Holding, LockMode, LockTerms, LockWait, Read, Reply, TxnMeta};
 use crate::lock::{Grant, Travelling};
 use crate::mvcc::EntryBatch;
-use crate::timing::LEADER_TRANSFER;
+use crate::timing::{LEADER_TRANSFER, RANGE_CALL};
 use bincode::{Decode, Encode};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -39,8 +39,8 @@ const LOCKS: &[u8] = b"floor/locks";
 /// Maximum bytes of a lock table that is handed over: some ten thousand locks. A larger table is lost, and its holders
 /// fail.
 pub(super) const MOST_BYTES: usize = 1 << 20;
-/// How long writes in flight may delay a hand-over.
-const QUIET: Duration = Duration::from_millis(250);
+/// How long writes in flight may delay a hand-over: this time, and so many fsyncs of the leader's disk.
+const QUIET: (Duration, u32) = (Duration::from_millis(250), 4);
 const LOOK: Duration = Duration::from_millis(20);
 
 /// The value stored under [`LOCKS`].
@@ -171,7 +171,8 @@ impl Participant {
             }
             Latched::whole(self)
         };
-        if self.runtime.timeout(QUIET, self.quiet()).await.transpose()?.is_none() {
+        let patience = QUIET.0 + (self.store.last_sync() * QUIET.1).min(RANGE_CALL / 2);
+        if self.runtime.timeout(patience, self.quiet()).await.transpose()?.is_none() {
             return Ok(false);
         }
         let packed = self.pack_locks(self.range, &[], "locks-lost-at-hand-over");

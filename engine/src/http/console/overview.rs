@@ -27,6 +27,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let ranges = page.query(ranges::PLACES, &[]).await;
     let factor = page.query(FACTOR, &[]).await.first().map_or(3, |row| row.int("factor"));
     let damaged = page.query(Health::DAMAGED, &[]).await;
+    let ailments = page.query(Health::AILMENTS, &[]).await;
     let backup = page.query(BACKUP, &[]).await;
     let samples = Samples::read(page, 900).await;
     let events = page.query(EVENTS, &[]).await;
@@ -34,7 +35,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
         Some(age) => format!(" The newest backup is {} old.", lapse(age)),
         None => " There is no backup.".to_owned(),
     });
-    let (state, sentences) = verdict(&nodes, &ranges, &damaged, factor);
+    let (state, sentences) = verdict(&nodes, &ranges, &damaged, &ailments, factor);
     html! {
         (hero(state, &(sentences + &backup.unwrap_or_default())))
         @if samples.query.error().is_none() {
@@ -50,7 +51,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     }
 }
 
-fn verdict(nodes: &Query, ranges: &Query, damaged: &Query, factor: i64) -> (&'static str, String) {
+fn verdict(nodes: &Query, ranges: &Query, damaged: &Query, ailments: &Query, factor: i64) -> (&'static str, String) {
     let members: Vec<_> =
         nodes.rows().map(|row| (row.int("node_id").unsigned_abs(), row.text("status") == "live")).collect();
     if ranges.error().is_some() {
@@ -69,14 +70,15 @@ fn verdict(nodes: &Query, ranges: &Query, damaged: &Query, factor: i64) -> (&'st
     });
     let damaged = damaged.rows().map(|row| row.int("node_id").unsigned_abs()).collect();
     let health = Health { damaged, ..Health::of(&members, placed, usize::try_from(factor).unwrap_or(3)) };
-    let state = if health.is_healthy() {
+    let ailments: Vec<String> = ailments.rows().map(|row| row.text("message")).collect();
+    let state = if health.is_healthy() && ailments.is_empty() {
         "ok"
     } else if health.without_majority == 0 {
         "warn"
     } else {
         "bad"
     };
-    (state, health.sentence())
+    (state, health.sentence_with(&ailments))
 }
 
 /// The first sentence stands out.

@@ -4,6 +4,7 @@
 //! Invariant: reading metrics needs no quorum; without one, those of backups and holds keep their last values.
 
 use super::census::has_majority;
+use super::diagnosis::Ailment;
 use crate::node::placement::voters_among;
 use crate::node::start::machine::{self, Process};
 use crate::node::{Inner, Node};
@@ -303,6 +304,21 @@ impl Metrics {
         self.one(Counter, "quorate_admission_refusals", "Waits that ended with 53000.", refused as f64);
     }
 
+    fn add_health(&mut self, inner: &Inner) {
+        use MetricType::Gauge;
+        let diagnosis = inner.prober.diagnosis();
+        let nodes = |is_meant: fn(&Ailment) -> bool| {
+            let meant = diagnosis.ailing.iter().filter(|(_, ailment)| is_meant(ailment));
+            meant.map(|(node, _)| (node.0.to_string(), 1.0)).collect()
+        };
+        let slow = nodes(|ailment| matches!(ailment, Ailment::Paused(_) | Ailment::Late(_)));
+        self.by(Gauge, ["quorate_health_slow_node", "node"], "Nodes that answer much later than the others.", slow);
+        let disks = nodes(|ailment| matches!(ailment, Ailment::SlowDisk(_) | Ailment::Hung(_)));
+        self.by(Gauge, ["quorate_health_slow_disk", "node"], "Nodes whose disk is much slower, or hangs.", disks);
+        let links = diagnosis.cuts.iter().map(|(one, other)| (format!("{}-{}", one.0, other.0), 1.0)).collect();
+        self.by(Gauge, ["quorate_health_cut_link", "link"], "Links between two running nodes that are cut.", links);
+    }
+
     fn add_work(&mut self, inner: &Inner) {
         use MetricType::Counter;
         let work = inner.work();
@@ -414,6 +430,7 @@ impl Node {
         );
         all.add_ranges(&readings);
         all.add_admission(inner.running.client.admission());
+        all.add_health(inner);
         all.add_work(inner);
         all.add_machine(&readings);
         all.add_memory(inner);

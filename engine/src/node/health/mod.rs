@@ -4,6 +4,10 @@
 //!
 //! | file | job |
 //! |---|---|
+//! | `vitals.rs` | a node's report of its pauses, its disk and its links |
+//! | `prober.rs` | exchanges those reports, and routes around cut links |
+//! | `diagnosis.rs` | finds the sick nodes and the cut links in them (pure) |
+//! | `ailments.rs` | tells operators and sessions of the diagnosis |
 //! | `census.rs` | all ranges and nodes, with a quorum and without one |
 //! | `info.rs` | the cluster as SQL sessions see it |
 //! | `lagging.rs` | voters that do not keep up with their leaders |
@@ -14,13 +18,17 @@
 //! | `checksum.rs` | CHECK: compares the replicas of each range |
 //! | `damage.rs` | paces the scrub, and reports damaged replicas |
 
+pub(super) mod ailments;
 pub(super) mod census;
 mod checksum;
 pub(super) mod damage;
+mod diagnosis;
 mod info;
 pub(super) mod lagging;
 pub(super) mod metrics;
 pub(super) mod monitor;
+pub(super) mod prober;
+mod vitals;
 pub(super) mod warnings;
 pub(super) mod work;
 
@@ -71,6 +79,9 @@ impl Health {
     pub const DAMAGED: &str =
         "SELECT node_id FROM quorate.scrubs WHERE damaged_files <> '{}' OR damaged_ranges <> '{}'";
 
+    /// The query for the sick nodes and cut links of [`Health::sentence_with`].
+    pub const AILMENTS: &str = "SELECT message FROM quorate.warnings WHERE kind IN ('node', 'link')";
+
     /// Sums up the nodes, each with its id and whether it is live, and the voters of each range.
     pub fn of(nodes: &[(u64, bool)], ranges: impl Iterator<Item = Voters>, factor: usize) -> Health {
         let down: Vec<u64> = nodes.iter().filter(|(_, is_live)| !is_live).map(|(id, _)| *id).collect();
@@ -100,6 +111,12 @@ impl Health {
     /// The verdict in one sentence, and the facts in a few more.
     #[must_use]
     pub fn sentence(&self) -> String {
+        self.sentence_with(&[])
+    }
+
+    /// Like [`Health::sentence`], for a cluster with these sick nodes and cut links.
+    #[must_use]
+    pub fn sentence_with(&self, ailments: &[String]) -> String {
         let Health { nodes, live, ranges, under_replicated, without_majority, voters, .. } = self;
         let mut facts = format!("{live} of {nodes} nodes are up, {ranges} ranges.");
         if !self.down.is_empty() {
@@ -112,13 +129,14 @@ impl Health {
             let nodes = self.damaged.iter().map(u64::to_string).collect::<Vec<_>>().join(", node ");
             facts += &format!(" Damaged files on node {nodes}; see quorate.scrubs.");
         }
+        facts.extend(ailments.iter().map(|ailment| format!(" Warning: {ailment}.")));
         if *without_majority > 0 {
             return format!(
                 "Not available in part. {facts} {without_majority} ranges have no majority of sound replicas. \
                  If the missing nodes are lost for good, see: quorate cluster recover --help."
             );
         }
-        if self.is_healthy() {
+        if self.is_healthy() && ailments.is_empty() {
             return format!("Healthy. {facts} {}", self.redundancy());
         }
         if *under_replicated > 0 {

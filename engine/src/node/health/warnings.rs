@@ -58,7 +58,8 @@ fn of_former_authority(former: FormerAuthority, wall: u64) -> Option<String> {
 
 impl Inner {
     pub(super) async fn find_warnings(&self) -> Result<Vec<Warning>> {
-        let mut warnings = self.warnings_of_holds().await?;
+        let mut warnings = self.warnings_of_health();
+        warnings.extend(self.warnings_of_holds().await?);
         warnings.extend(self.warnings_of_subscriptions().await?);
         warnings.extend(self.warning_of_held_upgrade().await?);
         if self.running.transport.is_none() {

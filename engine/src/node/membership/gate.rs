@@ -19,12 +19,11 @@
 //! original never had.
 
 use crate::node::images::RAFT;
-use crate::node::start::deferred_transport::LateTransport;
 use crate::node::start::running::Tasks;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use parking_lot::Mutex;
-use quorate_net::{Message, PeerId, Transport};
+use quorate_net::{Message, PeerId, Relay, Transport};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::envelope::{self, Greeting};
 use quorate_storage::store::{Chain, Event, Finding, Mark, Marks, RaftMessage, Urgency};
@@ -97,7 +96,7 @@ pub(in crate::node) struct Forgotten {
 /// Checks the marks of all Raft traffic that comes in.
 pub(in crate::node) struct Gate {
     store: StoreHandle,
-    transport: Arc<LateTransport>,
+    transport: Arc<Relay>,
     tasks: Tasks,
     /// Set if this node is only a gateway.
     pub(in crate::node) forgotten: Option<Forgotten>,
@@ -119,7 +118,7 @@ impl Gate {
     /// Holds the store, whose loop must not run yet, until `members` have answered.
     pub(in crate::node) fn new(
         store: StoreHandle,
-        transport: Arc<LateTransport>,
+        transport: Arc<Relay>,
         tasks: Tasks,
         forgotten: Option<Forgotten>,
         members: impl Iterator<Item = NodeId>,

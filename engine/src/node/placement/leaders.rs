@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   on a node that drains or leaves            goes to a live voter
+//!   on a node that is sick or badly linked     goes to a fitter voter, if there is one; the rest applies among the fittest
 //!   outside of the preferred locality          goes there, if a voter is
 //!   far from its clients                       goes to the nearest voter (`nearness.rs`); the rest applies among voters as near
 //!   nearly all requests come from one voter    goes there, and stays
@@ -14,7 +15,7 @@
 //! distance, since few requests need them.
 
 use super::nearness::is_about;
-use super::survey::{LedRange, NodeState, Order, Survey};
+use super::survey::{Fitness, LedRange, NodeState, Order, Survey};
 use quorate_sort::IndirectSort;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};
 use std::collections::BTreeMap;
@@ -75,8 +76,11 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
         if step.is_none() && !range.descriptor.is_joint() {
             let mut voters = survey.eligible(range);
             let is_astray = !survey.is_preferred(range.leader) && voters.iter().any(|node| survey.is_preferred(*node));
+            let fitness = survey.fitness(range.leader);
+            let is_unfit = fitness > Fitness::Recovering && voters.iter().any(|node| survey.fitness(*node) < fitness);
             let choices = match survey.due.get(&range.descriptor.id) {
                 _ if survey.state(range.leader) != NodeState::Live => Some(survey.sound_voters(range)),
+                _ if is_unfit => Some(voters),
                 _ if is_astray => returns.next().map(|_| voters),
                 Some(nearer) => Some(vec![*nearer]),
                 None => {
@@ -93,7 +97,12 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
             choices.retain(|node| !survey.is_damaged(range, *node));
             let least = choices.iter().map(|node| cost(*node)).min().unwrap_or_default();
             choices.indirect_sort_by_key(|node| {
-                (!survey.is_preferred(*node), !is_about(cost(*node), least), loads.of(*node).leaders)
+                (
+                    survey.fitness(*node),
+                    !survey.is_preferred(*node),
+                    !is_about(cost(*node), least),
+                    loads.of(*node).leaders,
+                )
             });
             match choices.first() {
                 Some(to) => loads.shift(range, Some(range.leader), *to),

@@ -20,6 +20,7 @@
 //! | `preference.rs` | the setting `preferred_locality` |
 //! | `planner.rs` | the loop that surveys, plans and sends orders |
 //! | `orders.rs` | a node's side of it: reports, and carrying out orders |
+//! | `takeover.rs` | forces elections against a sick leader that has not handed over |
 //! | `sizes.rs` | measures the ranges that a node leads, and splits large ones |
 //! | `load.rs` | splits ranges that keep a node busy |
 //! | `merges.rs` | merges small and idle ranges that a node leads |
@@ -37,6 +38,7 @@ pub(super) mod preference;
 mod replicas;
 mod sizes;
 mod survey;
+mod takeover;
 #[cfg(test)]
 mod tests;
 
@@ -45,4 +47,5 @@ pub use locality::Locality;
 pub(super) use merges::run as merge_idle;
 pub(super) use planner::run as plan;
 pub(super) use sizes::{MERGE_AFTER, Sizes, run as split_by_size};
-pub(super) use survey::{NodeState, Order, voters_among};
+pub(super) use survey::{Fitness, NodeState, Order, voters_among};
+pub(super) use takeover::run as take_over;

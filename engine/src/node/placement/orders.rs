@@ -95,7 +95,7 @@ impl Inner {
     /// Gives every led range to another voter, so that a planned stop costs no election timeout.
     pub(crate) async fn hand_over(&self) {
         self.draining.cancel();
-        let preferred = self.members.preferred();
+        let (preferred, unfit) = (self.members.preferred(), self.prober.diagnosis().unfit());
         for round in 0..HAND_OVER_ROUNDS {
             let mut others = self.connected_nodes();
             others.remove(&self.id);
@@ -109,7 +109,7 @@ impl Inner {
                 if round == 0 {
                     let is_far = |node| !self.router.distance(node).unwrap_or_default().is_zero();
                     choices.indirect_sort_by_key(|node| {
-                        (!self.members.locality(*node).is_within(&preferred), is_far(*node))
+                        (unfit.get(node).copied(), !self.members.locality(*node).is_within(&preferred), is_far(*node))
                     });
                 }
                 Some(Order::Transfer(view.descriptor.id, choices))

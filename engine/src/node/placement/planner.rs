@@ -107,6 +107,7 @@ impl Inner {
         let (replication_factor, range_size) = (self.settings().replication_factor(), self.range_size(ranges.len()));
         Survey {
             nodes,
+            unfit: self.prober.diagnosis().unfit(),
             ranges,
             replication_factor,
             range_size,

@@ -18,7 +18,7 @@
 //! Invariant: a move lowers the overlap of domains, or keeps it and lowers the sum of the squared loads. So moves end.
 
 use super::Locality;
-use super::survey::{LedRange, NodeState, Order, Survey, voters_among};
+use super::survey::{Fitness, LedRange, NodeState, Order, Survey, voters_among};
 use quorate_sort::IndirectSort;
 use quorate_storage::range::ReplicaChange::{AddLearner, Promote, Remove};
 use quorate_storage::range::{MemberChange, ReplicaChange};
@@ -301,7 +301,8 @@ impl<'a> Planner<'a> {
         if voters.len() != range.descriptor.replicas.len() {
             return None;
         }
-        let has_room = |node: &NodeId| self.load(*node).incoming < INCOMING;
+        let has_room =
+            |node: &NodeId| self.load(*node).incoming < INCOMING && self.survey.fitness(*node) < Fitness::Sick;
         let moves = self.candidates(range).filter(has_room).filter_map(|to| {
             let from = self.worst_of(range, &voters, &[voters.as_slice(), &[to]].concat())?;
             Some((self.gain(range, &voters, from, to)?, from, to))

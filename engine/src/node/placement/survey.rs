@@ -33,6 +33,19 @@ impl NodeState {
     }
 }
 
+/// How well a live node can lead, best first. It outranks localities, distance, callers and balance.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Fitness {
+    #[default]
+    Fit,
+    /// Was unfit a short while ago: keeps its leaderships, but gains none.
+    Recovering,
+    /// Some nodes reach it late, or only through others: hands its leaderships over.
+    BadlyLinked,
+    /// Much slower than the others: loses its leaderships, by force if need be.
+    Sick,
+}
+
 /// The number of voters among this many replicas. It is odd: an even number tolerates no more failures, and has one more
 /// node that can fail.
 pub(crate) fn voters_among(replicas: usize) -> usize {
@@ -91,6 +104,8 @@ pub(crate) enum Order {
 #[derive(Clone, Debug)]
 pub(super) struct Survey {
     pub(super) nodes: BTreeMap<NodeId, (NodeState, Locality)>,
+    /// The nodes that are not fit.
+    pub(super) unfit: BTreeMap<NodeId, Fitness>,
     /// In key order.
     pub(super) ranges: Vec<LedRange>,
     pub(super) replication_factor: usize,
@@ -127,6 +142,10 @@ impl Survey {
         self.nodes.get(&node).map_or(NodeState::Suspect, |(state, _)| *state)
     }
 
+    pub(super) fn fitness(&self, node: NodeId) -> Fitness {
+        self.unfit.get(&node).copied().unwrap_or_default()
+    }
+
     /// Those of `nodes` that are live.
     pub(super) fn live(&self, nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
         nodes.into_iter().filter(|node| self.state(*node) == NodeState::Live).collect()
@@ -146,9 +165,11 @@ impl Survey {
         self.nodes.get(&node).is_some_and(|(_, locality)| locality.is_within(&self.preferred))
     }
 
-    /// The sound voters that may lead: those in the preferred locality, if there are any.
+    /// The sound voters that may lead: the fittest, and among them those in the preferred locality, if there are any.
     pub(super) fn eligible(&self, range: &LedRange) -> Vec<NodeId> {
         let mut voters = self.sound_voters(range);
+        let best = voters.iter().map(|node| self.fitness(*node)).min();
+        voters.retain(|node| Some(self.fitness(*node)) == best);
         if voters.iter().any(|node| self.is_preferred(*node)) {
             voters.retain(|node| self.is_preferred(*node));
         }

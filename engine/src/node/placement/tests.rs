@@ -2,7 +2,7 @@
 
 use super::leaders::{ATTRACTS, KEEPS};
 use super::planner::pause;
-use super::survey::{LedRange, NodeState, Order, Survey};
+use super::survey::{Fitness, LedRange, NodeState, Order, Survey};
 use quorate_storage::range::ReplicaChange;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span};
 use std::collections::BTreeSet;
@@ -41,9 +41,10 @@ fn founded(sizes: impl IntoIterator<Item = u64>) -> Survey {
     let mut ranges: Vec<LedRange> = (1..).zip([0; 3].into_iter().chain(sizes)).map(range).collect();
     ranges[0].descriptor.span.start = vec![0x01];
     ranges.last_mut().unwrap().descriptor.span.end = vec![0xff];
-    let (nodes, stalled, damaged, geography, due, preferred) = Default::default();
+    let (nodes, unfit, stalled, damaged, geography, due, preferred) = Default::default();
     Survey {
         nodes,
+        unfit,
         ranges,
         replication_factor: 3,
         range_size: 64 * MIB,
@@ -316,4 +317,24 @@ fn a_damaged_voter_stays_until_a_spare_node_has_taken_its_place() {
     cluster.damage(&[1]);
     assert_eq!((cluster.set(4, NodeState::Suspect).copies, cluster.damaged_replicas()), (0, cluster.ranges.len()));
     assert_eq!((cluster.set(4, NodeState::Live).voters, cluster.damaged_replicas()), ([3].into(), 0));
+}
+
+#[test]
+fn fitness_outranks_the_preferred_locality_and_callers() {
+    let mut cluster = founded([MIB; 4]);
+    cluster.grow_to(3);
+    cluster.preferred = "zone=a".parse().unwrap();
+    cluster.nodes.get_mut(&NodeId(1)).unwrap().1 = cluster.preferred.clone();
+    cluster.ranges.iter_mut().for_each(|range| range.caller = (NodeId(1), ATTRACTS));
+    let mut leaders_with = |unfit: &[(u64, Fitness)]| {
+        cluster.unfit = unfit.iter().map(|(node, fitness)| (NodeId(*node), *fitness)).collect();
+        cluster.settle();
+        Vec::from_iter(BTreeSet::from_iter(cluster.ranges.iter().map(|range| range.leader.0)))
+    };
+    assert_eq!(leaders_with(&[]), [1]);
+    assert_eq!(leaders_with(&[(1, Fitness::Recovering)]), [1], "it keeps what it leads");
+    assert_eq!(leaders_with(&[1, 2, 3].map(|node| (node, Fitness::BadlyLinked))), [1], "no other is better");
+    assert_eq!(leaders_with(&[(1, Fitness::Sick), (2, Fitness::BadlyLinked)]), [3]);
+    assert_eq!(leaders_with(&[(1, Fitness::Recovering)]), [2, 3]);
+    assert_eq!(leaders_with(&[]), [1]);
 }

@@ -6,6 +6,7 @@
 //! The transport's handler refers back to the layers that send through it. Closing breaks that cycle, which would keep the
 //! data directory of a stopped node open.
 
+use crate::node::faults::Faults;
 use crate::node::health::work::Counters;
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -16,14 +17,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Delegates to the transport while there is one, and counts what it sends.
-#[derive(Default)]
 pub(crate) struct LateTransport {
     /// Held to copy the handle, never while something is sent: that may lead back here.
     bound: RwLock<Option<Arc<dyn Transport>>>,
     pub(super) counters: Arc<Counters>,
+    faults: Arc<Faults>,
 }
 
 impl LateTransport {
+    pub(in crate::node) fn new(faults: Arc<Faults>) -> LateTransport {
+        LateTransport { bound: RwLock::default(), counters: Arc::default(), faults }
+    }
+
     pub(crate) fn bind(&self, transport: Arc<dyn Transport>) {
         let former = self.bound.write().replace(transport);
         assert!(former.is_none(), "a node binds its transport once, while it starts");
@@ -32,19 +37,24 @@ impl LateTransport {
     fn bound(&self) -> Option<Arc<dyn Transport>> {
         self.bound.read().clone()
     }
+
+    /// The transport, unless the link to `peer` was cut on purpose.
+    fn towards(&self, peer: PeerId) -> Option<Arc<dyn Transport>> {
+        self.bound().filter(|_| !self.faults.is_cut(peer))
+    }
 }
 
 #[async_trait]
 impl Transport for LateTransport {
     fn send(&self, to: PeerId, message: Message) {
-        if let Some(transport) = self.bound() {
+        if let Some(transport) = self.towards(to) {
             self.counters.messages.count_sent();
             transport.send(to, message);
         }
     }
 
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError> {
-        let transport = self.bound().ok_or(NetError::Unreachable { peer: to })?;
+        let transport = self.towards(to).ok_or(NetError::Unreachable { peer: to })?;
         self.counters.calls.count_sent();
         transport.call(to, message, deadline).await
     }
@@ -56,7 +66,7 @@ impl Transport for LateTransport {
         header: Bytes,
         chunks: &mut dyn ChunkSource,
     ) -> Result<Bytes, NetError> {
-        match self.bound() {
+        match self.towards(to) {
             Some(transport) => transport.send_bulk(to, kind, header, chunks).await,
             None => Err(NetError::Unreachable { peer: to }),
         }
@@ -75,15 +85,17 @@ impl Transport for LateTransport {
     }
 
     fn reachable(&self) -> Vec<(PeerId, bool)> {
-        self.bound().map(|transport| transport.reachable()).unwrap_or_default()
+        let mut peers = self.bound().map(|transport| transport.reachable()).unwrap_or_default();
+        peers.iter_mut().for_each(|(peer, is_connected)| *is_connected &= !self.faults.is_cut(*peer));
+        peers
     }
 
     fn round_trip(&self, peer: PeerId) -> Option<Duration> {
-        self.bound().and_then(|transport| transport.round_trip(peer))
+        self.towards(peer).and_then(|transport| transport.round_trip(peer))
     }
 
     fn shortest_round_trip(&self, peer: PeerId) -> Option<Duration> {
-        self.bound().and_then(|transport| transport.shortest_round_trip(peer))
+        self.towards(peer).and_then(|transport| transport.shortest_round_trip(peer))
     }
 
     fn local_addr(&self) -> SocketAddr {

@@ -22,6 +22,8 @@ pub(super) mod threads;
 
 use super::MemoryBudget;
 use super::dispatch::Dispatch;
+use super::faults::Faults;
+use super::health::prober::Prober;
 use super::leases::{self, Sink};
 use super::membership::gate::Gate;
 use super::membership::members::Members;
@@ -40,7 +42,7 @@ use parking_lot::Mutex;
 use quorate_exec::catalog::detached::detached_span;
 use quorate_exec::monitor::Monitor;
 use quorate_net::runtime::Runtime;
-use quorate_net::{Handler, Identity, NetError, QuicTransport, Transport};
+use quorate_net::{Handler, Identity, NetError, QuicTransport, Relay, Transport};
 use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
 use quorate_storage::store::driver::Pace;
 use quorate_storage::store::{Store, StoreSettings};
@@ -261,20 +263,22 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     }
 
     let handle = store.handle.clone();
-    let late = Arc::new(LateTransport::default());
+    let faults = Arc::new(Faults::default());
+    let late = Arc::new(LateTransport::new(faults.clone()));
+    let relay = Relay::new(late.clone());
     let participants = Arc::new(Participants::new(id, engine.clone(), handle.clone(), runtime.clone()));
     participants.compare_with(Arc::new(quorate_exec::catalog::ValueCompare));
     participants.limit_memory(profile.budget.ranges());
     participants.reduce_with(Arc::new(quorate_exec::RowReduce));
-    let (sink, notices) = Sink::new(late.clone(), &handle);
+    let (sink, notices) = Sink::new(relay.clone(), &handle, faults.clone());
     let tasks = Tasks::new(runtime.clone(), handle.clone());
     let awaited = cluster.members.iter().map(|(node, _)| NodeId(*node)).filter(|node| *node != id && net.is_some());
-    let gate = Gate::new(handle.clone(), late.clone(), tasks.clone(), forgotten, awaited);
+    let gate = Gate::new(handle.clone(), relay.clone(), tasks.clone(), forgotten, awaited);
     let threads = match runs {
         StoreRuns::Threads => run_threads(id, store, engine.clone(), sink, runtime.clone())?,
         StoreRuns::Tasks(pace) => run_tasks(id, store, sink, pace, &tasks),
     };
-    let transport = net.is_some().then(|| late.clone() as Arc<dyn Transport>);
+    let transport = net.is_some().then(|| relay.clone() as Arc<dyn Transport>);
     let client = Client::new(Setup {
         node: id,
         store: handle.clone(),
@@ -297,7 +301,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
         engine: engine.clone(),
         monitor: monitor.clone(),
         store: handle.clone(),
-        transport: late.clone(),
+        transport: relay.clone(),
         tasks: tasks.clone(),
         runtime,
     };
@@ -324,7 +328,8 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
         place: kept,
     };
     let running = Arc::new(running);
-    let known = Known { id, founds, cluster, identity, name, place, profile, sizes, engine, monitor, gate };
+    let known =
+        Known { id, founds, cluster, identity, name, place, profile, sizes, engine, monitor, gate, relay, faults };
     let node = connect(known, net, &late, Lives(running.clone())).await;
     if node.is_err() {
         running.stop().await;
@@ -346,11 +351,27 @@ struct Known {
     engine: Arc<dyn Engine>,
     monitor: Arc<Monitor>,
     gate: Arc<Gate>,
+    relay: Arc<Relay>,
+    faults: Arc<Faults>,
 }
 
 /// Connects a running node to the others, and to its sessions.
 async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: Lives) -> Result<Node> {
-    let Known { id, founds, mut cluster, identity, mut name, place, profile, sizes, engine, monitor, gate } = known;
+    let Known {
+        id,
+        founds,
+        mut cluster,
+        identity,
+        mut name,
+        place,
+        profile,
+        sizes,
+        engine,
+        monitor,
+        gate,
+        relay,
+        faults,
+    } = known;
     let Running { tasks, store, client, .. } = &*running.0.clone();
     let runtime = tasks.runtime();
     let is_announced = place.noted()? == Some(Noted::founded(store.version().known()));
@@ -359,7 +380,9 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     let mut names = place.names()?;
     let own_name = names.remove(&id.0);
     members.set_names(names);
+    let prober = Prober::new(id, runtime.clone(), relay.clone(), store.clone());
     let dispatch = Arc::new(Dispatch {
+        prober: prober.clone(),
         epoch: Epoch::of(&place, id)?.number,
         members: members.clone(),
         gate: gate.clone(),
@@ -381,7 +404,8 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
                 let first = NodeRecord { id, node_addresses: Vec::new(), sql_address: None, joined_at };
                 membership.found(None, &first).await?;
             }
-            late.bind(attach(dispatch.clone()));
+            late.bind(attach(relay.receiver(dispatch.clone())));
+            tasks.spawn(prober.clone().run());
         }
         Some(Net::Quic(network)) => {
             let identity = match identity {
@@ -395,14 +419,17 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
             let join = Arc::new(membership.clone());
             let end = CancellationToken::new();
             *running.network_lives.lock() = Some(end.clone().drop_guard());
+            let (home, thread) = threads::prober(id.0, end.clone().cancelled_owned()).map_err(thread_error)?;
+            running.threads.lock().push(thread);
+            tasks.on(home).spawn(prober.clone().run());
             let ended = async move {
                 end.cancelled().await;
                 drop(name);
             };
             let (home, thread) = threads::network(id.0, ended).map_err(thread_error)?;
             running.threads.lock().push(thread);
-            let transport =
-                QuicTransport::bind(network.listen, identity, dispatch.clone(), Some(join), runtime.on(home));
+            let handler = relay.receiver(dispatch.clone());
+            let transport = QuicTransport::bind(network.listen, identity, handler, Some(join), runtime.on(home));
             let transport = transport.map_err(|error| network_error(network.listen, &error))?;
             late.counters.datagrams.get_or_init(|| transport.datagrams());
             late.bind(transport);
@@ -424,6 +451,8 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         founded: founds,
         members,
         gate,
+        prober,
+        faults,
         own_settings: profile.settings,
         settings: Mutex::default(),
         passwords: Mutex::default(),
@@ -493,6 +522,8 @@ fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
     tasks.spawn(rejoin::watch(node()));
     tasks.spawn(rejoin::run(node()));
     tasks.spawn(placement::plan(node()));
+    tasks.spawn(placement::take_over(node()));
+    tasks.spawn(super::health::ailments::announce(node()));
     tasks.spawn(placement::split_by_size(node()));
 }
 

@@ -51,6 +51,11 @@ impl Tasks {
         &self.runtime
     }
 
+    /// The same set of tasks, whose new members run in another tokio runtime.
+    pub(super) fn on(&self, home: tokio::runtime::Handle) -> Tasks {
+        Tasks { runtime: self.runtime.on(home), ..self.clone() }
+    }
+
     pub(in crate::node) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         let (stop, vital) = (self.stop.clone(), Vital(self.store.clone()));
         let tracked = self.tracker.track_future(async move {

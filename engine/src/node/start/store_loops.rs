@@ -72,8 +72,10 @@ pub(super) fn run_tasks(
 ) -> Vec<JoinHandle<()>> {
     let Opened { store, applier, inbox, handle } = opened;
     let (to_apply, work) = tokio::sync::mpsc::unbounded_channel();
+    let runtime = tasks.runtime().clone();
     tasks.spawn(async move {
-        if let Err(error) = driver::raft_task(store, inbox, to_apply, &mut sink, log_pace.as_mut()).await {
+        let clock = || runtime.now().into_std();
+        if let Err(error) = driver::raft_task(store, inbox, to_apply, &mut sink, log_pace.as_mut(), clock).await {
             tracing::error!(node = %id, %error, "the store stopped");
         }
     });

@@ -59,6 +59,16 @@ pub(crate) fn network(
     Ok((handle, spawn(node, "net", move || workers.block_on(end))?))
 }
 
+/// Starts the thread on which node `node` probes its peers, until `end`. It does nothing else, so it is late only if the process is.
+pub(crate) fn prober(
+    node: u64,
+    end: impl Future<Output = ()> + Send + 'static,
+) -> io::Result<(Handle, JoinHandle<()>)> {
+    let runtime = Builder::new_current_thread().enable_time().build()?;
+    let handle = runtime.handle().clone();
+    Ok((handle, spawn(node, "probe", move || runtime.block_on(end))?))
+}
+
 /// The node and the role of a thread with this name, if it was started here.
 pub(crate) fn node_and_role(name: &str) -> Option<(u64, &str)> {
     let (node, role) = name.strip_prefix('n')?.split_once('-')?;

@@ -46,7 +46,8 @@ const ORPHANS: Duration = Duration::from_secs(10);
 pub(super) async fn ticks(store: StoreHandle, runtime: Runtime) {
     loop {
         runtime.sleep(RAFT_TICK).await;
-        tell(&store, Event::Tick);
+        // A store that hangs must not block the thread that runs this.
+        store.try_send(Event::Tick);
     }
 }
 

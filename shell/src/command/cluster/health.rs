@@ -19,18 +19,19 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
     let health = Health { damaged, ..health_of(&nodes, &ranges, factor(connection).await) };
     // A server without this setting is of 0.1.0, whose cluster version is 1.
     let version = number(connection, "SHOW cluster_version").await.unwrap_or(1);
-    let mut text = match upgraded(&nodes, version) {
-        0 => health.sentence(),
-        newer => {
-            format!("{} Being upgraded: {newer} of {} nodes run a newer release.", health.sentence(), health.nodes)
-        }
-    };
+    let warnings =
+        messages(connection, "SELECT message FROM quorate.warnings WHERE kind NOT IN ('node', 'link')").await;
+    let ailments = messages(connection, Health::AILMENTS).await;
+    let mut text = harmless(&health.sentence_with(&ailments)).to_string();
+    match upgraded(&nodes, version) {
+        0 => {}
+        newer => text += &format!(" Being upgraded: {newer} of {} nodes run a newer release.", health.nodes),
+    }
     for row in nodes.rows.iter().filter(|row| field(&nodes, row, "standing") == Some("forgotten")) {
         let node = field(&nodes, row, "node_id").unwrap_or_default();
         text +=
             &format!(" Node {node} has lost data; it rejoins by itself once every range has a majority without it.");
     }
-    let warnings = warnings(connection).await;
     text.extend(warnings.iter().map(|warning| format!(" Warning: {}.", harmless(warning))));
     let (backup_age, backups) = backups(connection).await.unwrap_or_default();
     text += &backups;
@@ -42,7 +43,7 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
             "{}",
             json!({
                 "schema": 1,
-                "healthy": health.is_healthy(),
+                "healthy": health.is_healthy() && ailments.is_empty(),
                 "nodes": health.nodes,
                 "live_nodes": health.live,
                 "ranges": health.ranges,
@@ -55,7 +56,7 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
                 "cluster_version": version,
                 "upgrade_held": nodes.rows.iter().any(|row| holds(&nodes, row)),
                 "backup_age_seconds": backup_age,
-                "warnings": warnings,
+                "warnings": Vec::from_iter(ailments.iter().chain(&warnings)),
                 "text": text,
             })
         )?,
@@ -63,9 +64,9 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
     Ok(())
 }
 
-/// The messages of `quorate.warnings`, which older servers lack.
-async fn warnings(connection: &mut dyn Connection) -> Vec<String> {
-    let found = query(connection, "SELECT message FROM quorate.warnings").await;
+/// The messages that `sql` finds in `quorate.warnings`, which older servers lack.
+async fn messages(connection: &mut dyn Connection, sql: &str) -> Vec<String> {
+    let found = query(connection, sql).await;
     found.map(|found| found.rows.into_iter().flatten().flatten().collect()).unwrap_or_default()
 }
 

@@ -152,6 +152,20 @@ fn leadership_is_handed_over_on_request() {
 }
 
 #[test]
+fn a_follower_deposes_a_leader_that_is_heard() {
+    let mut world = World::new(3, &[1, 2, 3], settings());
+    let leader = world.elect(R);
+    world.write(R, vec![put("a", "1")]);
+    let term = world.nodes[&leader].handle.view(R).unwrap().term;
+    let followers = Vec::from_iter(world.nodes.keys().copied().filter(|id| *id != leader));
+    for follower in &followers {
+        world.give(*follower, vec![Event::Depose { range: R, term }]);
+        world.settle();
+        assert_eq!(world.leader(R), Some(followers[0]), "the second order is of a past term");
+    }
+}
+
+#[test]
 pub(super) fn a_split_gives_both_sides_and_inherits_floors() {
     let mut world = World::new(3, &[1, 2, 3], settings());
     let floor = [FLOOR, b"id"].concat();

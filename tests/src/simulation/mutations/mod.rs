@@ -6,6 +6,7 @@
 
 mod commit;
 mod disk;
+mod health;
 mod history;
 mod large;
 mod leases;
@@ -26,6 +27,7 @@ pub use pin::Pin;
 const AREAS: &[&[Mutation]] = &[
     commit::BUGS,
     disk::BUGS,
+    health::BUGS,
     history::BUGS,
     large::BUGS,
     leases::BUGS,

@@ -1,0 +1,316 @@
+//! Finds the sick nodes and the cut links in the reports of all nodes. It is pure, and every node runs it on nearly the same reports.
+//!
+//! ```text
+//!   fit ──a finding that lasts──► ailing ──no finding for a while──► recovering ──probation ends──► fit
+//!                                    ▲                                    │
+//!                                    └──── doubles the next probation ────┘
+//! ```
+//! A node is compared with the median of the others. So only a minority can be sick, and nothing is found while all are slow.
+//! A node that gives no report is not examined: it is down, which elections deal with.
+//!
+//! A link is cut if both of its ends say so. The end with more cut links is blamed, or both if they have equally many.
+//! Otherwise one node that reaches few others would drive all leaders to those few.
+//!
+//! Invariant: a diagnosis only moves leaders and chooses routes; no result depends on it.
+
+use super::vitals::{LONG_PAUSE, SLOW_FSYNC, Vitals};
+use crate::node::placement::Fitness;
+use quorate_net::runtime::Instant;
+use quorate_storage::NodeId;
+use quorate_storage::mutation::planted;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// A node is much worse than the others from this factor on.
+const WORSE: u32 = 5;
+/// A store whose loop has stood for this long hangs.
+const HANG: Duration = Duration::from_secs(5);
+/// Answers that are this late count even if their node runs well. Less may be the queue of a link that is in full use.
+const VERY_LATE: Duration = Duration::from_millis(250);
+/// How long a finding must last, and how long it must be gone.
+const LASTING: Duration = Duration::from_secs(3);
+/// The first probation, and how often it is doubled at most.
+const PROBATION: (Duration, u32) = (Duration::from_secs(30), 5);
+/// The time after the end of a probation from which the next one is a first one again.
+const FORGIVEN: Duration = Duration::from_secs(600);
+
+pub(super) type Reports<'a> = BTreeMap<NodeId, &'a Vitals>;
+
+/// What is wrong with a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::node) enum Ailment {
+    /// The store's loop has stood for this long.
+    Hung(Duration),
+    /// The process is held up for this long, again and again.
+    Paused(Duration),
+    /// An fsync takes this long.
+    SlowDisk(Duration),
+    /// The process runs well, but its answers come this much later than its distance explains.
+    Late(Duration),
+    /// Some nodes have no direct link to it.
+    Cut,
+}
+
+impl Ailment {
+    pub(in crate::node) fn fitness(self) -> Fitness {
+        match self {
+            Ailment::Hung(_) | Ailment::Paused(_) | Ailment::SlowDisk(_) => Fitness::Sick,
+            Ailment::Late(_) | Ailment::Cut => Fitness::BadlyLinked,
+        }
+    }
+
+    /// A keyword for programs.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Ailment::Hung(_) => "hung",
+            Ailment::Paused(_) => "paused",
+            Ailment::SlowDisk(_) => "slow_disk",
+            Ailment::Late(_) => "late",
+            Ailment::Cut => "cut",
+        }
+    }
+
+    /// The ailment of `node` for an operator. A cut is told of its link instead.
+    pub(in crate::node) fn message(self, NodeId(node): NodeId) -> Option<String> {
+        Some(match self {
+            Ailment::Hung(time) => {
+                format!("the disk of node {node} has hung for {} s, so the node counts as down", time.as_secs())
+            }
+            Ailment::Paused(time) => format!(
+                "node {node} is held up for {} ms at a time; check the processors and the memory of its machine",
+                time.as_millis()
+            ),
+            Ailment::SlowDisk(time) => format!("an fsync of node {node} takes {} ms; check its disk", time.as_millis()),
+            Ailment::Late(time) => {
+                format!("the answers of node {node} come {} ms late; check its network", time.as_millis())
+            }
+            Ailment::Cut => return None,
+        })
+    }
+}
+
+/// The health of the cluster, as one node sees it.
+#[derive(Clone, Debug, Default)]
+pub(in crate::node) struct Diagnosis {
+    pub(in crate::node) ailing: BTreeMap<NodeId, Ailment>,
+    /// The nodes that were ailing, and are still on probation.
+    pub(in crate::node) recovering: BTreeSet<NodeId>,
+    /// The cut links, each with the lower id first.
+    pub(in crate::node) cuts: BTreeSet<(NodeId, NodeId)>,
+}
+
+impl Diagnosis {
+    /// The fitness of all nodes that are not fit.
+    pub(in crate::node) fn unfit(&self) -> BTreeMap<NodeId, Fitness> {
+        let recovering = self.recovering.iter().map(|node| (*node, Fitness::Recovering));
+        recovering.chain(self.ailing.iter().map(|(node, ailment)| (*node, ailment.fitness()))).collect()
+    }
+
+    pub(in crate::node) fn sick(&self) -> BTreeSet<NodeId> {
+        self.ailing.iter().filter(|(_, ailment)| ailment.fitness() == Fitness::Sick).map(|(node, _)| *node).collect()
+    }
+
+    pub(super) fn is_hung(&self, node: NodeId) -> bool {
+        matches!(self.ailing.get(&node), Some(Ailment::Hung(_)))
+    }
+}
+
+/// The findings of the past, which keep a diagnosis from changing with every report.
+#[derive(Debug, Default)]
+pub(super) struct History {
+    cases: BTreeMap<NodeId, Case>,
+    probations: BTreeMap<NodeId, Probation>,
+}
+
+#[derive(Debug)]
+struct Case {
+    ailment: Ailment,
+    first_found: Instant,
+    last_found: Instant,
+    is_confirmed: bool,
+}
+
+#[derive(Debug)]
+struct Probation {
+    doublings: u32,
+    end: Instant,
+}
+
+impl History {
+    pub(super) fn diagnose(&mut self, reports: &Reports<'_>, now: Instant) -> Diagnosis {
+        let mut cuts = cut_links(reports);
+        let mut found: BTreeMap<NodeId, Ailment> = blamed(&cuts).map(|node| (node, Ailment::Cut)).collect();
+        let examination = Examination::of(reports);
+        found.extend(reports.iter().filter_map(|(node, own)| Some((*node, examination.ailment(*node, own)?))));
+        self.cases
+            .retain(|node, case| found.contains_key(node) || case.is_confirmed && now < case.last_found + LASTING);
+        self.probations.retain(|_, probation| now < probation.end + FORGIVEN);
+        found.into_iter().for_each(|(node, ailment)| self.note(node, ailment, now));
+        let confirmed = self.cases.iter().filter(|(_, case)| case.is_confirmed);
+        let ailing: BTreeMap<NodeId, Ailment> = confirmed.map(|(node, case)| (*node, case.ailment)).collect();
+        cuts.retain(|(one, other)| ailing.contains_key(one) || ailing.contains_key(other));
+        let on_probation = self.probations.iter().filter(|(node, it)| now < it.end && !ailing.contains_key(node));
+        Diagnosis { recovering: on_probation.map(|(node, _)| *node).collect(), ailing, cuts }
+    }
+
+    fn note(&mut self, node: NodeId, ailment: Ailment, now: Instant) {
+        let new = Case { ailment, first_found: now, last_found: now, is_confirmed: false };
+        let case = self.cases.entry(node).or_insert(new);
+        (case.ailment, case.last_found) = (ailment, now);
+        if now < case.first_found + LASTING {
+            return;
+        }
+        let is_new = !std::mem::replace(&mut case.is_confirmed, true);
+        let doublings = self.probations.get(&node).map_or(0, |former| former.doublings + u32::from(is_new));
+        let doublings = doublings.min(PROBATION.1);
+        self.probations.insert(node, Probation { doublings, end: now + PROBATION.0 * (1 << doublings) });
+    }
+}
+
+fn cut_links(reports: &Reports<'_>) -> BTreeSet<(NodeId, NodeId)> {
+    let unanswered = reports.iter().flat_map(|(node, own)| own.silent.iter().map(move |peer| (*node, *peer)));
+    let is_mutual = |node, peer| reports.get(&peer).is_some_and(|theirs| theirs.silent.contains(&node));
+    unanswered.filter(|(node, peer)| node < peer && is_mutual(*node, *peer)).collect()
+}
+
+fn blamed(cuts: &BTreeSet<(NodeId, NodeId)>) -> impl Iterator<Item = NodeId> {
+    let ends = || cuts.iter().flat_map(|(one, other)| [(*one, *other), (*other, *one)]);
+    let mut counts = BTreeMap::<NodeId, usize>::new();
+    ends().for_each(|(node, _)| *counts.entry(node).or_default() += 1);
+    ends().filter(move |(node, other)| counts[node] >= counts[other]).map(|(node, _)| node)
+}
+
+/// Compares each node with the others.
+struct Examination<'a> {
+    reports: &'a Reports<'a>,
+    /// The lateness that a majority of the other nodes find, for each node that some find late.
+    lateness: BTreeMap<NodeId, Duration>,
+}
+
+impl<'a> Examination<'a> {
+    fn of(reports: &'a Reports<'a>) -> Examination<'a> {
+        let named: BTreeSet<NodeId> = reports.values().flat_map(|vitals| vitals.late.keys().copied()).collect();
+        let by_majority = |node: NodeId| {
+            let found = sorted(reports, node, |_, vitals| Some(vitals.late.get(&node).copied().unwrap_or_default()));
+            Some((node, *found.get(found.len().checked_sub(1)? / 2)?))
+        };
+        Examination { reports, lateness: named.into_iter().filter_map(by_majority).collect() }
+    }
+
+    fn ailment(&self, node: NodeId, own: &Vitals) -> Option<Ailment> {
+        let lateness = |node: NodeId| self.lateness.get(&node).copied().unwrap_or_default();
+        let excess = |least: Duration, measure: &dyn Fn(NodeId, &Vitals) -> Option<Duration>| {
+            let value = measure(node, own).filter(|value| *value >= least)?;
+            let others = sorted(self.reports, node, measure);
+            let usual = others.get(others.len() / 2)?;
+            (value >= usual.saturating_mul(WORSE) || planted("sick-like-all")).then_some(value)
+        };
+        let paused = || excess(LONG_PAUSE, &|_, vitals| Some(vitals.pause)).filter(|_| lateness(node) >= LONG_PAUSE);
+        (excess(HANG, &|_, vitals| Some(vitals.hang)).map(Ailment::Hung))
+            .or_else(|| paused().map(Ailment::Paused))
+            .or_else(|| excess(SLOW_FSYNC, &|_, vitals| vitals.fsync).map(Ailment::SlowDisk))
+            .or_else(|| excess(VERY_LATE, &|node, _| Some(lateness(node))).map(Ailment::Late))
+    }
+}
+
+/// The measures of all nodes but one, in ascending order.
+fn sorted(reports: &Reports<'_>, but: NodeId, measure: impl Fn(NodeId, &Vitals) -> Option<Duration>) -> Vec<Duration> {
+    let others = reports.iter().filter(|(node, _)| **node != but);
+    let mut values: Vec<Duration> = others.filter_map(|(node, vitals)| measure(*node, vitals)).collect();
+    values.sort_unstable();
+    values
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const fn ms(count: u64) -> Duration {
+        Duration::from_millis(count)
+    }
+
+    fn well(count: usize) -> Vec<Vitals> {
+        vec![Vitals { pause: ms(1), fsync: Some(ms(2)), ..Vitals::default() }; count]
+    }
+
+    fn reports(all: &[Vitals]) -> Reports<'_> {
+        (0..).map(NodeId).zip(all).collect()
+    }
+
+    /// The ailments that lasting reports lead to, as `node:name`.
+    fn ailments(all: &[Vitals]) -> String {
+        let (mut history, began) = (History::default(), Instant::now());
+        assert!(history.diagnose(&reports(all), began).ailing.is_empty(), "a finding must last");
+        let ailing = history.diagnose(&reports(all), began + LASTING).ailing;
+        Vec::from_iter(ailing.iter().map(|(node, ailment)| format!("{}:{}", node.0, ailment.name()))).join(" ")
+    }
+
+    fn only_a_minority_is_sick() {
+        for (count, slow, expected) in
+            [(3, 1, "0:slow_disk"), (3, 2, ""), (3, 3, ""), (5, 2, "0:slow_disk 1:slow_disk"), (5, 3, ""), (1, 1, "")]
+        {
+            let mut all = well(count);
+            all[..slow].iter_mut().for_each(|vitals| vitals.fsync = Some(ms(500)));
+            assert_eq!(ailments(&all), expected, "{slow} of {count}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_is_as_slow_as_most_is_not_sick() {
+        only_a_minority_is_sick();
+        quorate_storage::mutation::assert_noticed("sick-like-all", only_a_minority_is_sick);
+    }
+
+    #[test]
+    fn idle_disks_are_no_measure() {
+        let mut all = vec![Vitals::default(); 9];
+        all[..3].iter_mut().for_each(|vitals| vitals.fsync = Some(ms(500)));
+        assert_eq!(ailments(&all), "");
+        all[0].hang = HANG;
+        assert_eq!(ailments(&all), "0:hung");
+    }
+
+    #[test]
+    fn pauses_count_once_a_majority_notices_them() {
+        let mut all = well(3);
+        all[0].pause = ms(400);
+        all[0].late = [(NodeId(1), ms(400)), (NodeId(2), ms(400))].into();
+        all[1].late.insert(NodeId(0), ms(400));
+        assert_eq!(ailments(&all), "");
+        all[2].late.insert(NodeId(0), ms(300));
+        assert_eq!(ailments(&all), "0:paused");
+        all[0].pause = ms(1);
+        assert_eq!(ailments(&all), "0:late");
+        all[2].late.insert(NodeId(0), ms(50));
+        assert_eq!(ailments(&all), "", "a busy node, or a full link");
+    }
+
+    #[test]
+    fn the_end_with_more_cut_links_is_blamed() {
+        let cut = |links: &[(usize, usize)]| {
+            let mut all = well(5);
+            links.iter().for_each(|(node, peer)| all[*node].silent.extend([NodeId(*peer as u64)]));
+            ailments(&all)
+        };
+        assert_eq!(cut(&[(0, 1), (1, 0)]), "0:cut 1:cut");
+        assert_eq!(cut(&[(0, 1), (1, 0), (0, 2), (2, 0)]), "0:cut");
+        assert_eq!(cut(&[(1, 0), (2, 0), (3, 0), (4, 0)]), "", "the last report of a node that has died");
+    }
+
+    #[test]
+    fn a_relapse_doubles_the_probation() {
+        let (mut history, mut now) = (History::default(), Instant::now());
+        let mut sick = well(3);
+        sick[0].fsync = Some(ms(500));
+        for expected in [30, 60, 120] {
+            for _ in 0..10 {
+                now += ms(1000);
+                history.diagnose(&reports(&sick), now);
+            }
+            let mut is_fit =
+                |seconds| history.diagnose(&reports(&well(3)), now + ms(1000 * seconds)).unfit().is_empty();
+            assert_eq!((1..1000).find(|seconds| is_fit(*seconds)), Some(expected));
+            now += ms(1000 * expected);
+        }
+    }
+}

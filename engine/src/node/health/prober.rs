@@ -1,0 +1,301 @@
+//! Probes the peers, exchanges [`Vitals`] with them, and keeps the routes and the [`Diagnosis`] up to date.
+//!
+//! ```text
+//!   probe over the direct link ──answer──► its lateness is a sample
+//!        └─ none in time ──► probe through a third node ──answer, and still none directly──► route through that node
+//! ```
+//! A round probes a few peers in turn, and all of them while some node has symptoms. The pause between two rounds is random, since a
+//! fixed one could fall into step with the pauses of a process. How late it ends is this node's own sample.
+//!
+//! A node whose disk hangs still answers probes, but all other routes to and from it are closed. It would otherwise accept requests
+//! for the ranges that it believes it leads, and keep the locks of sessions that cannot end.
+
+use super::diagnosis::{Diagnosis, History, Reports};
+use super::vitals::{LONG_PAUSE, Vitals, Window};
+use bytes::Bytes;
+use futures::future::{Either, pending, select};
+use futures::stream::{FuturesUnordered, StreamExt};
+use parking_lot::Mutex;
+use quorate_net::runtime::{Instant, Runtime};
+use quorate_net::{Message, PeerId, Relay, Route};
+use quorate_storage::mutation::planted;
+use quorate_storage::{Feature, Histogram, NodeId, StoreHandle, codec};
+use rand::RngExt;
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Kind of a call with the caller's [`Vitals`]; answered by those of the receiver. Known since `Feature::Health`.
+pub(in crate::node) const PROBE: u16 = 0x010e;
+
+/// The pause between two rounds, in milliseconds.
+const PAUSE_MS: std::ops::Range<u64> = 250..750;
+/// The stream of random numbers that the pauses come from.
+const PAUSES: u64 = 0x0070_726f_6265;
+/// A round probes at least the first number of peers, and each peer has its turn within the second number of rounds.
+const TURNS: (usize, usize) = (2, 8);
+/// How long the direct link may take, beyond two round trips, before a detour is tried, and again before it is taken.
+const PATIENCE: Duration = Duration::from_millis(400);
+/// A probe without an answer after this time has failed.
+const DEADLINE: Duration = Duration::from_secs(3);
+/// How long the report of a peer counts once it has stopped answering: a sick one may answer rarely.
+const REPORT_LIFE: Duration = Duration::from_secs(5);
+/// The direct probes that must succeed for each failed one before a detour ends, and their greatest number.
+const REPAYMENT: (u32, u32) = (2, 10);
+
+/// A node's watch over itself and its peers.
+pub(in crate::node) struct Prober {
+    node: NodeId,
+    runtime: Runtime,
+    relay: Arc<Relay>,
+    store: StoreHandle,
+    /// Held for one round or one answer; only the relay's and the store's own locks are taken inside.
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    own: Vitals,
+    pauses: Window,
+    fsyncs: Window,
+    /// The store's fsyncs as of the last round.
+    synced: Histogram,
+    links: BTreeMap<NodeId, Link>,
+    /// The place among the links at which the next round's turns begin.
+    turn: usize,
+    history: History,
+    diagnosis: Arc<Diagnosis>,
+}
+
+/// This node's knowledge of one peer.
+#[derive(Default)]
+struct Link {
+    /// The peer's newest report, and when it came.
+    report: Option<(Vitals, Instant)>,
+    lateness: Window,
+    is_probing: bool,
+    /// The last probe got no answer over the direct link.
+    is_silent: bool,
+    detour: Option<NodeId>,
+    /// The direct probes that must still succeed before the detour ends.
+    debt: u32,
+    /// The failed probes, which decide the third node to try next.
+    failures: usize,
+}
+
+/// How a probe was answered.
+enum Answer {
+    /// Over the direct link, after this time.
+    Direct(Vitals, Duration),
+    /// Only through this third node.
+    Relayed(Vitals, NodeId),
+    None,
+}
+
+impl Link {
+    fn report(&self, now: Instant) -> Option<&Vitals> {
+        let (vitals, heard) = self.report.as_ref()?;
+        (!self.is_silent || now < *heard + REPORT_LIFE).then_some(vitals)
+    }
+
+    /// Notes the end of a probe. `distance` is the shortest round trip to the peer.
+    fn note(&mut self, answer: Answer, distance: Duration, now: Instant) {
+        self.is_probing = false;
+        self.is_silent = !matches!(answer, Answer::Direct(..));
+        match answer {
+            Answer::Direct(vitals, took) => {
+                self.report = Some((vitals, now));
+                self.lateness.add(now, took.saturating_sub(distance));
+                self.debt = self.debt.saturating_sub(1);
+                self.detour.take_if(|_| self.debt == 0);
+            }
+            Answer::Relayed(vitals, third) => {
+                self.report = Some((vitals, now));
+                self.debt = (self.debt + REPAYMENT.0).min(REPAYMENT.1);
+                self.detour = Some(third);
+            }
+            Answer::None => {
+                self.failures += 1;
+                self.detour = None;
+            }
+        }
+    }
+}
+
+impl State {
+    fn reports(&self, own: NodeId, now: Instant) -> Reports<'_> {
+        reports(&self.links, (own, &self.own), now)
+    }
+
+    /// Whether `third` and `peer` seem to have a working link, as do this node and `third`.
+    fn can_relay(&self, third: NodeId, peer: NodeId, now: Instant) -> bool {
+        let report = self.links.get(&third).filter(|link| !link.is_silent).and_then(|link| link.report(now));
+        third != peer && report.is_some_and(|vitals| !vitals.silent.contains(&peer))
+    }
+
+    /// The peers to probe in this round.
+    fn due(&mut self, own: NodeId, now: Instant) -> Vec<NodeId> {
+        let reports = self.reports(own, now);
+        let has_symptoms = reports.values().any(|vitals| vitals.has_symptoms());
+        let named = reports.values().flat_map(|vitals| vitals.silent.iter().chain(vitals.late.keys()));
+        let named: BTreeSet<NodeId> = named.copied().collect();
+        let count = self.links.len();
+        let (first, turns) = (self.turn, count.div_ceil(TURNS.1).max(TURNS.0));
+        self.turn = (first + turns).checked_rem(count).unwrap_or(0);
+        let mut due = Vec::new();
+        for (place, (peer, link)) in self.links.iter_mut().enumerate().filter(|(_, (_, link))| !link.is_probing) {
+            let has_turn = (place + count - first % count) % count < turns;
+            link.is_probing = has_turn || has_symptoms || named.contains(peer) || link.detour.is_some();
+            due.extend(link.is_probing.then_some(*peer));
+        }
+        due
+    }
+}
+
+fn reports<'a>(links: &'a BTreeMap<NodeId, Link>, own: (NodeId, &'a Vitals), now: Instant) -> Reports<'a> {
+    links.iter().filter_map(|(peer, link)| Some((*peer, link.report(now)?))).chain([own]).collect()
+}
+
+impl Prober {
+    pub(in crate::node) fn new(node: NodeId, runtime: Runtime, relay: Arc<Relay>, store: StoreHandle) -> Arc<Prober> {
+        Arc::new(Prober { node, runtime, relay, store, state: Mutex::default() })
+    }
+
+    pub(in crate::node) fn diagnosis(&self) -> Arc<Diagnosis> {
+        self.state.lock().diagnosis.clone()
+    }
+
+    /// The nodes that have found `node` sick, this one included.
+    pub(in crate::node) fn accusers(&self, node: NodeId) -> BTreeSet<NodeId> {
+        let state = self.state.lock();
+        let reports = state.reports(self.node, self.runtime.now());
+        reports.into_iter().filter(|(_, vitals)| vitals.accused.contains(&node)).map(|(accuser, _)| accuser).collect()
+    }
+
+    /// Answers a probe.
+    pub(in crate::node) fn answer(&self, from: NodeId, payload: &[u8]) -> Bytes {
+        let mut state = self.state.lock();
+        if let (Some(link), Ok(vitals)) = (state.links.get_mut(&from), codec::decode(payload)) {
+            link.report = Some((vitals, self.runtime.now()));
+        }
+        codec::encode(&state.own).into()
+    }
+
+    /// Probes until the node ends. In a real node it has a thread of its own, so that it does not take load for sickness.
+    pub(in crate::node) async fn run(self: Arc<Prober>) {
+        let (mut rng, mut probes) = (self.runtime.rng(PAUSES), FuturesUnordered::new());
+        loop {
+            let pause = Duration::from_millis(rng.random_range(PAUSE_MS));
+            let due = self.runtime.now() + pause;
+            let probing = async {
+                while probes.next().await.is_some() {}
+                pending::<()>().await;
+            };
+            self.runtime.timeout(pause, probing).await;
+            if self.store.version().has(Feature::Health) {
+                probes.extend(self.round(due).into_iter().map(|peer| self.probe(peer)));
+            }
+        }
+    }
+
+    /// Takes this node's samples, renews the diagnosis, and returns the peers to probe.
+    fn round(&self, due: Instant) -> Vec<NodeId> {
+        let (now, known) = (self.runtime.now(), self.relay.direct().reachable());
+        let state = &mut *self.state.lock();
+        let mut former = std::mem::take(&mut state.links);
+        let link = |(PeerId(id), _)| (NodeId(id), former.remove(&NodeId(id)).unwrap_or_default());
+        state.links = known.into_iter().map(link).collect();
+        state.pauses.add(now, now.saturating_duration_since(due));
+        self.measure(state, now);
+        state.diagnosis = Arc::new(state.history.diagnose(&reports(&state.links, (self.node, &state.own), now), now));
+        state.own.accused = state.diagnosis.sick();
+        self.set_routes(state, now);
+        state.due(self.node, now)
+    }
+
+    fn measure(&self, state: &mut State, now: Instant) {
+        let (synced, hang) = (self.store.syncs(), self.store.check_hang(now.into_std()));
+        let lately = synced.since(&std::mem::replace(&mut state.synced, synced.clone()));
+        let mean = u32::try_from(lately.count()).ok().and_then(|count| lately.sum().checked_div(count));
+        if let Some(fsync) = mean.or(Some(hang).filter(|hang| *hang >= PATIENCE)) {
+            state.fsyncs.add(now, fsync);
+        }
+        let late = state.links.iter().filter_map(|(peer, link)| Some((*peer, link.lateness.value(now)?)));
+        state.own = Vitals {
+            pause: state.pauses.value(now).unwrap_or_default(),
+            fsync: state.fsyncs.value(now),
+            hang,
+            silent: state.links.iter().filter(|(_, link)| link.is_silent).map(|(peer, _)| *peer).collect(),
+            late: late.filter(|(_, lateness)| *lateness >= LONG_PAUSE).collect(),
+            accused: BTreeSet::new(),
+        };
+    }
+
+    fn set_routes(&self, state: &State, now: Instant) {
+        let route = |(peer, link): (&NodeId, &Link)| {
+            let is_closed = state.diagnosis.is_hung(*peer) || state.diagnosis.is_hung(self.node);
+            let route = match link.detour.filter(|third| state.can_relay(*third, *peer, now)) {
+                _ if is_closed && !planted("hung-node-reached") => Route::Closed,
+                Some(third) if !planted("cut-link-kept") => Route::Via(PeerId(third.0)),
+                _ => Route::Direct,
+            };
+            (PeerId(peer.0), route)
+        };
+        self.relay.set_routes(state.links.iter().map(route).collect());
+    }
+
+    async fn probe(&self, peer: NodeId) {
+        let answer = self.ask(peer).await;
+        let distance = self.relay.direct().shortest_round_trip(PeerId(peer.0));
+        let (now, state) = (self.runtime.now(), &mut *self.state.lock());
+        let Some(link) = state.links.get_mut(&peer) else { return };
+        let before = (link.detour, link.is_silent);
+        link.note(answer, distance.unwrap_or(Duration::MAX), now);
+        if before != (link.detour, link.is_silent) {
+            self.set_routes(state, now);
+        }
+    }
+
+    async fn ask(&self, peer: NodeId) -> Answer {
+        let (to, began, transport) = (PeerId(peer.0), self.runtime.now(), self.relay.direct());
+        let message = Message { kind: PROBE, payload: codec::encode(&self.state.lock().own).into() };
+        let patience = PATIENCE + 2 * transport.round_trip(to).unwrap_or_default();
+        let mut direct = pin!(async {
+            let vitals = codec::decode(&transport.call(to, message.clone(), DEADLINE).await.ok()?).ok()?;
+            Some(Answer::Direct(vitals, self.runtime.now() - began))
+        });
+        let relayed = async {
+            let third = self.third_node(peer)?;
+            let answer = self.relay.call_via(PeerId(third.0), to, message.clone(), DEADLINE).await.ok()?;
+            Some(Answer::Relayed(codec::decode(&answer).ok()?, third))
+        };
+        let answer = match self.runtime.timeout(patience, &mut direct).await {
+            Some(Some(answer)) => Some(answer),
+            Some(None) => relayed.await,
+            None => match select(direct, pin!(relayed)).await {
+                Either::Left((Some(answer), _)) => Some(answer),
+                Either::Left((None, relayed)) => relayed.await,
+                Either::Right((None, direct)) => direct.await,
+                Either::Right((relayed, direct)) => self.runtime.timeout(patience, direct).await.flatten().or(relayed),
+            },
+        };
+        answer.unwrap_or(Answer::None)
+    }
+
+    /// The node through which to try a peer: the present one, or else the best. After a failure, others get their turn.
+    fn third_node(&self, peer: NodeId) -> Option<NodeId> {
+        let (state, now) = (self.state.lock(), self.runtime.now());
+        let (link, sick) = (state.links.get(&peer)?, &state.own.accused);
+        let mut thirds = Vec::from_iter(state.links.keys().copied().filter(|it| state.can_relay(*it, peer, now)));
+        if thirds.iter().any(|third| !sick.contains(third)) {
+            thirds.retain(|third| !sick.contains(third));
+        }
+        if let Some(present) = link.detour.filter(|third| thirds.contains(third)) {
+            return Some(present);
+        }
+        let distance = |third: &NodeId| self.relay.direct().shortest_round_trip(PeerId(third.0));
+        quorate_sort::IndirectSort::indirect_sort_by_key(thirds.as_mut_slice(), distance);
+        thirds.get(link.failures.checked_rem(thirds.len())?).copied()
+    }
+}

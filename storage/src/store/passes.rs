@@ -1,0 +1,68 @@
+//! The times that the store's loop takes for its passes, which show a slow disk and one that hangs.
+
+use super::StoreHandle;
+use crate::Histogram;
+use parking_lot::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+/// After a pass has lasted this long, the store takes no more events that their senders repeat anyway. They would fill
+/// its queue, and then block the threads that send other events.
+const SHEDDING: Duration = Duration::from_secs(3);
+
+/// Written by the loop, and read by the node.
+#[derive(Debug, Default)]
+pub(super) struct Passes {
+    /// Locked for one change or copy.
+    times: Mutex<Times>,
+    is_shedding: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+struct Times {
+    /// The beginning of the present pass; `None` while the loop waits for events.
+    began: Option<Instant>,
+    /// The durations of the passes that synced the log, and of the last of them.
+    syncs: Histogram,
+    last_sync: Duration,
+}
+
+impl Passes {
+    /// Notes that a pass begins at this time, or that the loop is about to wait.
+    pub(super) fn begin(&self, at: Option<Instant>) {
+        let mut times = self.times.lock();
+        times.began = at;
+        self.is_shedding.store(false, Ordering::Relaxed);
+    }
+
+    pub(super) fn synced(&self, took: Duration) {
+        let mut times = self.times.lock();
+        times.syncs.add(took);
+        times.last_sync = took;
+    }
+
+    pub(super) fn is_shedding(&self) -> bool {
+        self.is_shedding.load(Ordering::Relaxed)
+    }
+}
+
+impl StoreHandle {
+    /// How long the synced appends to the log have taken.
+    pub fn syncs(&self) -> Histogram {
+        self.views.passes.times.lock().syncs.clone()
+    }
+
+    /// How long the last synced append took.
+    pub fn last_sync(&self) -> Duration {
+        self.views.passes.times.lock().last_sync
+    }
+
+    /// How long the loop has been in its present pass. If that is very long, [`StoreHandle::try_send`] fails until the pass ends.
+    pub fn check_hang(&self, now: Instant) -> Duration {
+        let passes = &self.views.passes;
+        let times = passes.times.lock();
+        let hang = times.began.map_or(Duration::ZERO, |began| now.saturating_duration_since(began));
+        passes.is_shedding.store(hang >= SHEDDING, Ordering::Relaxed);
+        hang
+    }
+}
