@@ -181,6 +181,16 @@ fn the_demo_survives_a_killed_node() {
 }
 
 #[test]
+fn the_demo_reports_a_cut_link_and_serves_beside_it() {
+    let script = "\\demo cut 1 2\n\\demo slow 3\n\\demo ls\n\\demo heal\n\\demo cut 2 3\n\
+        do $$ begin for i in 1..600 loop exit when exists (table quorate.warnings); perform pg_sleep(0.1); end loop; end $$;\n\
+        select kind from quorate.warnings;\nselect count(*) from quorate.nodes where status = 'live';\n\\demo cut 1 1\n";
+    let ran = pipe(["demo", "--format", "raw"], script);
+    assert!(["cut from 1\n", "slow disk\n", "\nlink\n3\n"].iter().all(|part| ran.out.contains(part)), "{ran:?}");
+    assert!(ran.err.contains("a link has two different nodes"), "{ran:?}");
+}
+
+#[test]
 fn the_shell_of_the_demo_outlives_its_node_but_its_transaction_does_not() {
     let directory = tempfile::tempdir().unwrap();
     let script = "create table t as select 41 as a;\n\\demo kill 1\ntable t;\n\\demo start 1\n\\c\n\

@@ -1,6 +1,6 @@
 //! `quorate demo`: a cluster in this process, a shell on it, and ways to break it.
 
-use super::local::{Cluster, Keep, NodeState};
+use super::local::{Cluster, Faults, Keep, NodeState};
 use super::playground::Playground;
 use super::relay::Geography;
 use super::sql::{converse, run_scripts};
@@ -25,6 +25,7 @@ const EXAMPLES: &str = "\
 Examples:
   quorate demo                              then: \\demo kill 2, a query, \\demo start 2
   quorate demo                              then: \\demo pause pre-commit, \\demo kill coordinator
+  quorate demo                              then: \\demo cut 1 2, \\demo slow 3, \\demo heal
   quorate demo --regions                    then: a query, \\demo kill 1, the query again
   quorate demo -n 5 --dir ./demo            five nodes whose data survive
   quorate demo --no-shell -e 'SHOW NODES'";
@@ -36,6 +37,9 @@ const SETTLE_STEP: Duration = Duration::from_millis(20);
 pub(super) const MOST_NODES: u64 = 9;
 /// Time limit for the other nodes to get all replicas before a node is stopped.
 const SETTLING: Duration = Duration::from_secs(5);
+/// The time that `\demo slow` adds to each fsync.
+const SLOW_FSYNC: Duration = Duration::from_millis(500);
+const WATCH_HEALTH: &str = "Within some seconds: SELECT * FROM quorate.warnings;   SHOW RANGES;   \\demo heal";
 
 /// Start a demo cluster in this process, with a shell.
 #[derive(Debug, Args)]
@@ -188,6 +192,9 @@ impl DemoControl for Control {
             ["kill", node] => (self.number(node)?, self.kill(self.number(node)?).await?),
             ["stop", node] => (self.number(node)?, self.stop(self.number(node)?).await?),
             ["start", node] => (0, self.start(self.number(node)?).await?),
+            ["cut", one, other] => (0, self.cut(self.number(one)?, self.number(other)?).await?),
+            ["slow", node] => (0, self.slow(self.number(node)?).await?),
+            ["heal"] => (0, self.heal()),
             ["pause", "pre-commit"] => (0, self.pause().await?),
             ["console"] => {
                 (0, self.console.get().ok_or_else(|| SqlError::usage("the console found no port"))?.login_url())
@@ -211,7 +218,9 @@ impl Control {
             let status = if state.running { "running" } else { "down" };
             let sql = state.sql.map(|sql| format!("   postgres://root@{sql}/postgres")).unwrap_or_default();
             let locality = state.locality.map(|locality| format!("{locality}   ")).unwrap_or_default();
-            format!("  node {}   {status:<8} {locality}{}{sql}", state.number, state.address)
+            let slow = if state.faults.fsync_delay.is_zero() { "" } else { "   slow disk" };
+            let cuts = String::from_iter(state.faults.cut.iter().map(|other| format!("   cut from {other}")));
+            format!("  node {}   {status:<8} {locality}{}{sql}{slow}{cuts}", state.number, state.address)
         });
         lines.collect::<Vec<_>>().join("\n")
     }
@@ -232,6 +241,39 @@ impl Control {
             return Err(not_running(number));
         }
         Ok(format!("node {number} killed, as by a crash: nothing flushed, no peer told. {}", self.outlook()))
+    }
+
+    async fn cut(&self, one: usize, other: usize) -> Result<String, SqlError> {
+        if one == other {
+            return Err(SqlError::usage("a link has two different nodes").with_hint("For example: \\demo cut 1 2"));
+        }
+        self.spare().await?;
+        for (node, peer) in [(one, other), (other, one)] {
+            self.cluster.change_faults(node, |faults| faults.cut.extend([peer]));
+        }
+        Ok(format!("the link between {} and {} is cut.\n{WATCH_HEALTH}", self.name(one), self.name(other)))
+    }
+
+    async fn slow(&self, number: usize) -> Result<String, SqlError> {
+        self.spare().await?;
+        self.cluster.change_faults(number, |faults| faults.fsync_delay = SLOW_FSYNC);
+        let (name, delay) = (self.name(number), SLOW_FSYNC.as_millis());
+        Ok(format!("each fsync of {name} takes {delay} ms, which shows once rows are written.\n{WATCH_HEALTH}"))
+    }
+
+    fn heal(&self) -> String {
+        for state in self.cluster.states() {
+            self.cluster.change_faults(state.number, |faults| *faults = Faults::default());
+        }
+        "all links and disks work again. A node that was found unfit gains no leaders for at least 30 s.".to_owned()
+    }
+
+    /// A node by its number, and by its id where that differs: nodes join concurrently.
+    fn name(&self, number: usize) -> String {
+        match self.cluster.states()[number - 1].id {
+            Some(id) if id != number as u64 => format!("node {number} (node_id {id})"),
+            _ => format!("node {number}"),
+        }
     }
 
     /// Starts a transfer between two ranges on a node other than the shell's, and pauses it before PreCommit.

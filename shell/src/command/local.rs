@@ -13,6 +13,7 @@ use quorate::error::Result;
 use quorate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
 use quorate::server::{Listener, ServerOptions};
 use quorate::session::Gateway;
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -90,6 +91,7 @@ struct Slot {
     address: SocketAddr,
     id: Option<u64>,
     running: Option<Running>,
+    faults: Faults,
 }
 
 struct Running {
@@ -97,6 +99,15 @@ struct Running {
     listener: Option<Listener>,
     /// The shell's sessions on this node.
     sessions: Arc<Sessions>,
+}
+
+/// The faults that a node of a cluster is given. They outlast its restarts.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Faults {
+    /// The numbers of the nodes to which its link is cut.
+    pub cut: BTreeSet<usize>,
+    /// The time that is added to each of its fsyncs.
+    pub fsync_delay: Duration,
 }
 
 /// The state of one node.
@@ -114,6 +125,8 @@ pub struct NodeState {
     pub locality: Option<String>,
     /// Where clients reach it, if it runs and listens.
     pub sql: Option<SocketAddr>,
+    /// The faults that it was given.
+    pub faults: Faults,
 }
 
 /// Where the nodes of a cluster keep their data.
@@ -200,6 +213,7 @@ impl Cluster {
         slots[at].address = node.node_address().unwrap_or(address);
         slots[at].id = Some(node.id());
         slots[at].running = Some(Running { node: node.clone(), listener, sessions: Arc::default() });
+        apply_faults(&slots, at);
         Ok(node)
     }
 
@@ -226,8 +240,16 @@ impl Cluster {
             address: slot.address,
             locality: self.relay.as_ref().map(|relay| relay.geography.locality(at)),
             sql: slot.running.as_ref().and_then(|running| Some(running.listener.as_ref()?.local_addr())),
+            faults: slot.faults.clone(),
         });
         states.collect()
+    }
+
+    /// Changes the faults of node `number`.
+    pub fn change_faults(&self, number: usize, change: impl FnOnce(&mut Faults)) {
+        let mut slots = self.slots();
+        change(&mut slots[number - 1].faults);
+        apply_faults(&slots, number - 1);
     }
 
     /// Whether sessions were sent to node `number` last.
@@ -342,7 +364,19 @@ fn slot(at: usize, keep: &Keep) -> Slot {
         Keep::Memory => Storage::Held(Arc::new(MemoryStorage::with_crashes())),
         Keep::Directory(directory) => Storage::Directory(directory.join(format!("n{}", at + 1))),
     };
-    Slot { storage, address: SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), id: None, running: None }
+    Slot {
+        storage,
+        address: SocketAddr::from((Ipv4Addr::LOCALHOST, 0)),
+        id: None,
+        running: None,
+        faults: Faults::default(),
+    }
+}
+
+fn apply_faults(slots: &[Slot], at: usize) {
+    let Slot { running: Some(Running { node, .. }), faults, .. } = &slots[at] else { return };
+    node.cut_links(faults.cut.iter().filter_map(|number| slots[number - 1].id));
+    node.delay_fsyncs(faults.fsync_delay);
 }
 
 /// The first node takes the usual port if it is free.

@@ -94,6 +94,7 @@ pub(super) const COMMANDS: &[Meta] = &[
         "ls|kill N|stop N|start N",
         "break the nodes of `quorate demo`; \\demo console logs in to its console",
     ),
+    meta("\\demo", "cut N M|slow N|heal", "cut the link between two nodes, slow the disk of one, or end both"),
     meta("\\demo", "pause pre-commit|resume", "hold a commit between two ranges; then try \\demo kill coordinator"),
     meta("\\?", "", ""),
     meta("\\q", "", "leave (or exit, quit); \\? or help shows this list"),
@@ -276,6 +277,6 @@ mod tests {
     fn slips_are_noticed() {
         assert_eq!(unknown("\\timign").hint.as_deref(), Some("Did you mean \\timing?  \\? lists all."));
         assert_eq!(unknown("\\err").message, "\\err needs: \\err CODE");
-        assert!(unknown("\\demo").message.ends_with("start N|pause pre-commit|resume"));
+        assert!(unknown("\\demo").message.ends_with("start N|cut N M|slow N|heal|pause pre-commit|resume"));
     }
 }
