@@ -16,6 +16,7 @@
 //! | evaluation | `eval` | `Env` and `Context`, the state of a running statement, and the values of expressions |
 //! | | `spill`, `settings`, `catalog` | rows that do not fit in memory; settings of a session; the stored catalog and its cache |
 //! | | `cells`, `keys`, `sequence` | the vector index; rows as keys and values; sequences |
+//! | | `key_changes` | the way from the old primary key of a row to its new one |
 //! | | `notify`, `monitor`, `cluster`, `statistics`, `session_call` | services of a node that expressions and system tables use |
 //! | | `subscription` | the stored rows of subscriptions |
 //! | | `function`, `system` | functions that need the session or the catalog; rows of system tables |
@@ -48,6 +49,7 @@ mod dml;
 mod eval;
 mod function;
 pub mod history;
+mod key_changes;
 mod keys;
 mod locked_rows;
 mod memory;

@@ -7,7 +7,7 @@ const FOLDER: &str = "engine/exec/src";
 
 /// From the bottom up, one layer in a line. The head of the crate describes them.
 const ORDER: &str = "broadcast change retry records memory
-    eval spill settings catalog cells keys sequence
+    eval spill settings catalog cells keys sequence key_changes
     notify monitor cluster statistics session_call subscription function system
     column pushdown program operator
     dml copy history publish

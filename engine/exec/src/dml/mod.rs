@@ -14,7 +14,7 @@
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs, replica/ (subscriptions)
 //!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs, notes.rs (vector indexes),
 //!                 large_values.rs, carried.rs (the large values that need not be read), copy_steps.rs,
-//!                 record/ (the operations on published tables), key_changes.rs (the way to a new primary key)
+//!                 record/ (the operations on published tables)
 //!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages),
 //!                 presence.rs (waits for the writers of rows)
 //!   later work    events.rs, deferred.rs, trigger.rs
@@ -37,7 +37,6 @@ mod exclusion;
 mod foreign_key;
 mod insert;
 pub(super) mod inverted;
-pub(super) mod key_changes;
 mod large_values;
 pub(super) mod layout;
 mod merge;

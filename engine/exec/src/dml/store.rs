@@ -10,10 +10,11 @@
 use super::large_values::WideRows;
 use super::layout::{Pair, spare_pair};
 use super::unique::{MANY, are_free, is_taken, locks_new_keys, read_new_keys, waits};
-use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, key_changes, partition, presence, violation};
+use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, partition, presence, violation};
 use crate::catalog::enter_partition;
 use crate::change::Change;
 use crate::eval::{Context, Env};
+use crate::key_changes::note_moves;
 use crate::keys::UniqueKey;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::WriteRules;
@@ -102,7 +103,7 @@ impl Store<'_> {
         }
         let moves = |it: &Change| matches!(it, Change::Update { old, new } if !layout.has_same_keys(None, old, new));
         if changes.iter().any(moves) && context.client.version().has(Feature::LockRules) {
-            boxed(|| key_changes::note_moves(context.txn, layout, changes)).await?;
+            boxed(|| note_moves(context.txn, &layout.primary, changes)).await?;
         }
         let claims = self.remove_old(context.txn, changes).await?;
         if !rules.foreign_keys.is_empty() && context.client.is_spread() {

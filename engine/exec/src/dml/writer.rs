@@ -17,9 +17,10 @@ use super::events::Half;
 use super::large_values::refusal;
 use super::partition::{self, Routed};
 use super::store::Store;
-use super::{Row, TableLayout, cascade, key_changes, record, trigger};
+use super::{Row, TableLayout, cascade, record, trigger};
 use crate::change::Change;
 use crate::eval::{Context, Env};
+use crate::key_changes::note_leaving;
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::trigger::Events;
 use quorate_planner::plan::security::PolicyEvent;
@@ -265,7 +266,7 @@ impl<'r> TableWriter<'r> {
             }
             for (change, (_, half)) in changes.iter().zip(&origins) {
                 if *half == Half::Leaves && context.client.version().has(Feature::LockRules) {
-                    key_changes::note_leaving(context.txn, &store.layout.primary.row_key(change.row())).await?;
+                    note_leaving(context.txn, &store.layout.primary.row_key(change.row())).await?;
                 }
             }
             if let Err(error) = store.write(context, &mut changes, &mut blamed).await {

@@ -7,7 +7,7 @@
 //!   REPEATABLE READ   40001
 //!   SERIALIZABLE      the input runs again at a newer S if no row has come out yet, and 40001 otherwise
 //! ```
-//! A recheck follows a row to its new primary key (`dml/key_changes.rs`).
+//! A recheck follows a row to its new primary key (`key_changes.rs`).
 //!
 //! The reads of SKIP LOCKED do not keep S from moving. The input runs again for the first row that has changed; later ones are
 //! skipped as if they were still locked, since busy workers would otherwise never get ahead of each other.
@@ -20,8 +20,8 @@ use super::subquery::is_repeatable;
 use super::{BATCH, Operator};
 use crate::Row;
 use crate::catalog::enter_partition;
-use crate::dml::key_changes::{Departure, Moment};
 use crate::eval::{Context, Env};
+use crate::key_changes::{Departure, Moment};
 use crate::keys::ScanLayout;
 use crate::program::{Step, Tree};
 use bytes::Bytes;
@@ -268,6 +268,11 @@ impl LockOperator {
         let (mut done, mut moved) = (0, Group::default());
         while done < group.keys.len() {
             let values = self.lock_part(leaf, layout, &group.keys[done..], context).await?;
+            // SKIP LOCKED does not tell a key that has lost its row from a locked one. Only a cursor is open long enough to care.
+            let may_have_moved = scan.skips_locked() && context.env.asked_rows.is_some() && values.contains(&None);
+            if let (true, Some(snapshot)) = (self.rechecks && may_have_moved, context.env.snapshot) {
+                self.lock_snapshot = Some(context.txn.renew_snapshot(snapshot).await?);
+            }
             let mut departures = match self.lock_snapshot {
                 Some(now) => boxed(|| group.departures(leaf, done, (&values, now), context)).await?.into_iter(),
                 None => Default::default(),

@@ -2,8 +2,8 @@
 
 use super::subquery::Subquery;
 use crate::Row;
-use crate::dml::key_changes::{Departure, Moment, departures};
 use crate::eval::Context;
+use crate::key_changes::{Departure, Moment, departures};
 use crate::keys::ScanLayout;
 use crate::program::Tree;
 use bytes::Bytes;

@@ -11,8 +11,8 @@
 //!
 //! Invariant: a statement that changes no primary key writes no note.
 
-use super::TableLayout;
 use crate::change::Change;
+use crate::keys::IndexLayout;
 use bincode::config::standard;
 use bincode::{Decode, Encode};
 use quorate_storage::Span;
@@ -27,7 +27,7 @@ const MAX_DECODED_BYTES: usize = 1 << 20;
 
 /// The end of a row's stay at a key.
 #[derive(Clone, Debug, Encode, Decode)]
-pub(crate) enum Departure {
+pub enum Departure {
     /// The row has this key now.
     Moved(Vec<u8>),
     /// The row is in another partition now.
@@ -38,22 +38,22 @@ pub(crate) enum Departure {
 
 /// A point in the history of a key: a commit, and the number of writes that it had made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Moment(TxnId, u64);
+pub struct Moment(TxnId, u64);
 
 impl Moment {
     /// The moment after all writes of a commit.
-    pub(crate) fn after(id: TxnId) -> Moment {
+    pub fn after(id: TxnId) -> Moment {
         Moment(id, u64::MAX)
     }
 }
 
 /// Notes the changes of primary keys in a batch, before any of its rows is written.
-pub(super) async fn note_moves(txn: &mut Transaction, layout: &TableLayout, changes: &[Change]) -> Result<()> {
+pub async fn note_moves(txn: &mut Transaction, primary: &IndexLayout, changes: &[Change]) -> Result<()> {
     let time = txn.snapshot().position();
     for change in changes {
         interrupt::turn(8).await?;
         let Change::Update { old, new } = change else { continue };
-        let (old, new) = (layout.primary.row_key(old), layout.primary.row_key(new));
+        let (old, new) = (primary.row_key(old), primary.row_key(new));
         if old == new {
             continue;
         }
@@ -66,7 +66,7 @@ pub(super) async fn note_moves(txn: &mut Transaction, layout: &TableLayout, chan
 }
 
 /// Notes that the row of `key` is about to be deleted because it moves to another partition.
-pub(super) async fn note_leaving(txn: &mut Transaction, key: &[u8]) -> Result<()> {
+pub async fn note_leaving(txn: &mut Transaction, key: &[u8]) -> Result<()> {
     note(txn, key, txn.snapshot().position(), Departure::LeftPartition).await
 }
 
@@ -77,7 +77,7 @@ async fn note(txn: &mut Transaction, key: &[u8], time: u64, departure: Departure
 }
 
 /// For each row, given by a key and a moment at which it was there: its departure from that key up to `upto`, if there was one.
-pub(crate) async fn departures(
+pub async fn departures(
     client: &Client,
     rows: &[(&[u8], Moment)],
     upto: TxnId,
