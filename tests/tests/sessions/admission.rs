@@ -80,7 +80,8 @@ fn a_refused_transaction_has_done_nothing() {
 fn work_that_holds_or_releases_locks_is_never_delayed() {
     scene("", async |world, mut session, mut other| {
         let (mut open, mut holder) = (Session::on(world, 1).await, Session::on(world, 1).await);
-        other.run("CREATE SEQUENCE s; BEGIN; INSERT INTO t VALUES (-1, 0); PREPARE TRANSACTION 'p'").await;
+        other.run("CREATE SEQUENCE s").await;
+        other.run("BEGIN; INSERT INTO t VALUES (-1, 0); PREPARE TRANSACTION 'p'").await;
         open.run("BEGIN; UPDATE t SET n = 1 WHERE id = 1").await;
         holder.run("SELECT pg_advisory_lock(1)").await;
         let admission = narrowed(world);
@@ -144,6 +145,22 @@ fn statements_take_turns_for_a_near_node_and_not_for_a_distant_one() {
         sleep(Duration::from_secs(3)).await;
         let (one, all) = (time(1).await, time(8).await);
         assert!(one >= 40 * MILLISECOND && all < 3 * one, "{one:?} for one, {all:?} for all");
+    });
+}
+
+/// Each statement waits for work twice as long as a slot is kept at first, and they keep coming.
+#[test]
+fn slots_last_longer_where_all_work_is_slow() {
+    scene("", async |world, _, _| {
+        let admission = narrowed(world);
+        let transaction = async || {
+            let mut ticket = Ticket::new(&admission);
+            assert!(ticket.wait_for_slot(0, None).await);
+            ticket.run(pin!(sleep(100 * MILLISECOND))).await;
+            Instant::now()
+        };
+        let ends = join_all((0..30).map(|_| transaction())).await;
+        assert!(ends[1] - ends[0] < 100 * MILLISECOND && ends[29] - ends[28] >= 100 * MILLISECOND);
     });
 }
 

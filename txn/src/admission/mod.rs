@@ -13,11 +13,13 @@
 //! |---|---|
 //! | `slots.rs` | the slots and the queue, as plain data |
 //! | `ticket.rs` | one transaction: its wait for a slot, and when it has one |
-//! | `wait.rs` | the kinds of waits, and how long a statement keeps its slot in each |
+//! | `wait.rs` | the kinds of waits |
+//! | `patience.rs` | how long a statement keeps its slot in each |
 //!
 //! Invariant: every slot expires, so the queue moves whatever the admitted transactions wait for.
 //! Invariant: a gateway that is not crowded takes no lock and reads no clock here.
 
+mod patience;
 mod slots;
 mod ticket;
 mod wait;

@@ -1,6 +1,7 @@
 //! The slots of a gateway, and the queue for them. Transactions are known by numbers, which rise in the order of their arrival.
 
 use super::Wait;
+use super::patience::Patience;
 use quorate_net::runtime::Instant;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -32,6 +33,7 @@ pub(super) struct Slots {
     queue: BTreeMap<u64, Waiter>,
     /// Whether a task checks for expired slots.
     pub is_checked: bool,
+    pub patience: Patience,
     pub totals: Totals,
 }
 
@@ -55,7 +57,7 @@ impl Slots {
             self.expire(limit, now);
         }
         if self.queue.is_empty() && self.taken.len() < limit {
-            self.take(number, now + Wait::Work.patience());
+            self.take(number, now + self.patience.in_wait(Wait::Work));
             return None;
         }
         let (granted, turn) = oneshot::channel();
@@ -89,7 +91,7 @@ impl Slots {
         {
             self.totals.waited += now - waiter.since;
             if waiter.granted.send(()).is_ok() {
-                self.take(number, now + Wait::Work.patience());
+                self.take(number, now + self.patience.in_wait(Wait::Work));
             }
         }
     }

@@ -10,8 +10,6 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-/// A transaction takes slots only for this long. Otherwise a few that never end could keep all new ones out.
-const COUNTED_FOR: Duration = Duration::from_secs(1);
 /// A statement that has computed for this long takes no more slots: it gives way to short ones, and must not keep them out.
 const LONG_STATEMENT: Duration = Duration::from_millis(10);
 /// The most that one poll adds to that, since it may only have been preempted.
@@ -25,6 +23,8 @@ pub struct Ticket {
     number: Option<u64>,
     /// The end of the time in which it takes slots; `None` before its first one.
     counted_until: Option<Instant>,
+    /// The beginning of its wait for work, if it has a slot for one.
+    waits_since: Option<Instant>,
     /// The time that the running statement has computed while the gateway was crowded.
     computed: Duration,
 }
@@ -35,7 +35,8 @@ impl Ticket {
     #[inline]
     pub fn new(admission: &Arc<Admission>) -> Ticket {
         admission.open.fetch_add(1, Ordering::Relaxed);
-        Ticket { admission: admission.clone(), number: None, counted_until: None, computed: Duration::ZERO }
+        let admission = admission.clone();
+        Ticket { admission, number: None, counted_until: None, waits_since: None, computed: Duration::ZERO }
     }
 
     /// Lets the transaction run without slots, so that those which skip the queue cannot starve it.
@@ -67,6 +68,7 @@ impl Ticket {
             self.leave();
             return false;
         }
+        self.waits_since = Some(runtime.now());
         go_behind_ready_tasks().await;
         true
     }
@@ -82,29 +84,26 @@ impl Ticket {
         })
     }
 
+    /// Polls the statement, and then takes, renews or frees its slot.
     #[cold]
     fn poll_counted<F: Future>(&mut self, statement: Pin<&mut F>, task: &mut Context<'_>) -> Poll<F::Output> {
         let began = self.admission.runtime.now();
         let (polled, wait) = observe(|| statement.poll(task));
-        if polled.is_ready() {
-            self.leave();
-        } else {
-            self.begin_wait(wait, began);
+        let (now, mut slots) = (self.admission.runtime.now(), self.admission.slots.lock());
+        if let Some(since) = self.waits_since.take() {
+            slots.patience.note(began - since);
+        }
+        self.computed += LONGEST_POLL.min(now - began);
+        let counted_until = *self.counted_until.get_or_insert(now + slots.patience.with_transaction());
+        let until = counted_until.min(now + slots.patience.in_wait(wait));
+        if polled.is_pending() && now < until && self.computed < LONG_STATEMENT {
+            let number = *self.number.get_or_insert_with(|| slots.next_number());
+            slots.take(number, until);
+            self.waits_since = (wait == Wait::Work).then_some(now);
+        } else if let Some(number) = self.number.take() {
+            slots.leave(number, self.admission.limit(), now);
         }
         polled
-    }
-
-    /// Takes, renews or frees the slot at the end of a poll that `began` then.
-    fn begin_wait(&mut self, wait: Wait, began: Instant) {
-        let now = self.admission.runtime.now();
-        self.computed += LONGEST_POLL.min(now - began);
-        let until = (now + wait.patience()).min(*self.counted_until.get_or_insert(now + COUNTED_FOR));
-        if until <= now || self.computed >= LONG_STATEMENT {
-            return self.leave();
-        }
-        let mut slots = self.admission.slots.lock();
-        let number = *self.number.get_or_insert_with(|| slots.next_number());
-        slots.take(number, until);
     }
 
     #[inline]

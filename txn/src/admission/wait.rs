@@ -6,7 +6,6 @@
 use futures::FutureExt;
 use std::cell::Cell;
 use std::future::poll_fn;
-use std::time::Duration;
 
 /// The reason of a wait. If a statement has several at once, the last one of this list counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,17 +17,6 @@ pub enum Wait {
     /// For something that fewer statements would not hasten: another transaction, a timer, a distant node, a long scan, or the
     /// disks, which serve many commits as fast as one.
     Idle,
-}
-
-impl Wait {
-    /// How long a statement keeps its slot in such a wait.
-    pub(super) const fn patience(self) -> Duration {
-        match self {
-            Wait::Work => Duration::from_millis(50),
-            Wait::Lock => Duration::from_millis(5),
-            Wait::Idle => Duration::ZERO,
-        }
-    }
 }
 
 thread_local! {
