@@ -145,7 +145,7 @@ CASES: dict[str, Callable[[Cluster], Result]] = {
     "cut": partial(measure, fault=partial(cut, ways=2), grace=15, aim=0.5, told="link", is_ready=True),
     "cut-one-way": partial(measure, fault=partial(cut, ways=1), grace=15, aim=0.5, told="link", is_ready=True),
     "paused": partial(measure, fault=partial(paused, period=1), grace=20, aim=0.8, told="held up", is_ready=False),
-    "throttled": partial(measure, fault=partial(paused, period=0.1), grace=20, aim=0.8, told="held up", is_ready=False),
+    "throttled": partial(measure, fault=partial(paused, period=0.1), grace=20, aim=0.8, told="held up", is_ready=True),
     "slow-disk": partial(measure, fault=partial(slow_disk, delay="500ms"), grace=20, aim=0.8, told="fsync", is_ready=True),
     "hung-disk": partial(measure, fault=partial(slow_disk, delay="1000s"), grace=20, aim=0.8, told="hung", is_ready=False),
     "killed-leader": killed_leader,

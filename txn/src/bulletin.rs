@@ -10,10 +10,9 @@ use crate::transaction::{Client, Gate, Gates};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
-use futures::future::{FutureExt, join_all};
+use futures::future::join_all;
 use quorate_net::{Message, codec};
-use quorate_storage::{Feature, NodeId};
-use std::collections::BTreeSet;
+use quorate_storage::Feature;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -68,24 +67,14 @@ impl Bulletin {
 impl Client {
     /// Sends a post. Returns the attempts that the nodes named, and whether every node answered.
     pub(crate) async fn post(&self, post: &Post) -> (Vec<Attempt>, bool) {
-        self.post_sparing(post, &BTreeSet::new()).await
-    }
-
-    /// Like [`Client::post`], without waiting for the answers of the `spared` nodes.
-    async fn post_sparing(&self, post: &Post, spared: &BTreeSet<NodeId>) -> (Vec<Attempt>, bool) {
         let mut attempts = self.server().bulletin.read(post);
         let Some(transport) = self.router().transport() else { return (attempts, true) };
         let (payload, known) = (Bytes::from(codec::encode(post)), self.version().has(Feature::NamedLocks));
         let calls = transport.reachable().into_iter().map(|(peer, connected)| {
             let message = (connected && known).then(|| Message { kind: kind::POST, payload: payload.clone() });
-            let transport = transport.clone();
-            let call = async move { transport.call(peer, message?, SERVICE_CALL).await.ok() };
             async move {
-                if spared.contains(&NodeId(peer.0)) {
-                    self.router().tasks().spawn(call.map(drop));
-                    return None;
-                }
-                codec::decode::<Vec<Attempt>>(&call.await?, MOST_BYTES).ok()
+                let answer = transport.call(peer, message?, SERVICE_CALL).await.ok()?;
+                codec::decode::<Vec<Attempt>>(&answer, MOST_BYTES).ok()
             }
         });
         let answers = join_all(calls).await;
@@ -109,12 +98,6 @@ impl Client {
     #[crate::boxed]
     pub async fn tell_all(&self, broadcast: Vec<u8>) {
         self.post(&Post::Broadcast(broadcast)).await;
-    }
-
-    /// Like [`Client::tell_all`], but a sick node gets the broadcast without being waited for.
-    #[crate::boxed]
-    pub async fn tell_all_promptly(&self, broadcast: Vec<u8>) {
-        self.post_sparing(&Post::Broadcast(broadcast), &self.router().sick()).await;
     }
 
     /// Whether a broadcast could reach another node.

@@ -31,7 +31,7 @@ pub enum Broadcast {
 }
 
 impl Broadcast {
-    /// Sends the message to all reachable nodes, and waits until they have it. A commit with notifications waits for no sick node.
+    /// Sends the message to all reachable nodes, and waits until they have it.
     pub async fn tell(self, client: &Client) {
         let (letter, id) = match self {
             Broadcast::SequenceSet(id) => (b's', id.0),
@@ -41,9 +41,7 @@ impl Broadcast {
             Broadcast::ResetCounters(id) => (b'r', id.0),
             Broadcast::ResetStatements => (b'q', 0),
             Broadcast::Analyzed(id) => (b'A', id.0),
-            Broadcast::Notified(id) => {
-                return client.tell_all_promptly([&b"N"[..], &id.0.to_be_bytes()].concat()).await;
-            }
+            Broadcast::Notified(id) => return client.tell_all([&b"N"[..], &id.0.to_be_bytes()].concat()).await,
             Broadcast::Jobs => (b'j', 0),
             Broadcast::SequenceChanging(id) => (b'S', id.0),
             Broadcast::Subscriptions => (b'u', 0),

@@ -31,7 +31,11 @@ pub(super) async fn ready(site: &Site, node: &Node) -> Answer {
     if node.is_draining() {
         reasons.push("the node is draining".to_owned());
     }
-    reasons.extend(node.impairment());
+    if let Some(impairment) = node.impairment() {
+        // The further checks would blame the other nodes for it.
+        reasons.push(impairment);
+        return verdict(reasons);
+    }
     let client = node.gateway().client.clone();
     if let Some(Ok(_)) = site.runtime.timeout(ASKING, client.oracle().read_id()).await {
         *site.probes.0.lock() = Some(site.runtime.now());

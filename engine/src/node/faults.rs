@@ -29,13 +29,14 @@ impl Faults {
 }
 
 impl Node {
-    /// Makes this node send nothing directly to these nodes, and to no others, until the next call or its next start. A link is
-    /// cut once both of its ends do so.
+    /// Sets the nodes to which this one sends nothing directly, until its next start. A link is cut once both of its ends do so.
+    #[doc(hidden)]
     pub fn cut_links(&self, nodes: impl IntoIterator<Item = u64>) {
         *self.inner.faults.cut.write() = nodes.into_iter().map(PeerId).collect();
     }
 
-    /// Makes each fsync of this node's log take so much longer, until the next call or its next start.
+    /// Makes each fsync of this node's log take so much longer, until its next start.
+    #[doc(hidden)]
     pub fn delay_fsyncs(&self, delay: Duration) {
         *self.inner.faults.fsync_delay.write() = delay;
     }

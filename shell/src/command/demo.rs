@@ -220,7 +220,9 @@ impl Control {
             let locality = state.locality.map(|locality| format!("{locality}   ")).unwrap_or_default();
             let slow = if state.faults.fsync_delay.is_zero() { "" } else { "   slow disk" };
             let cuts = String::from_iter(state.faults.cut.iter().map(|other| format!("   cut from {other}")));
-            format!("  node {}   {status:<8} {locality}{}{sql}{slow}{cuts}", state.number, state.address)
+            let id = state.id.filter(|id| *id != state.number as u64).map(|id| format!("   node_id {id}"));
+            let id = id.unwrap_or_default();
+            format!("  node {}   {status:<8} {locality}{}{sql}{id}{slow}{cuts}", state.number, state.address)
         });
         lines.collect::<Vec<_>>().join("\n")
     }

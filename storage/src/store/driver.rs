@@ -112,6 +112,7 @@ pub fn raft_loop(
             let Some(first) = inbox.first.take().or_else(|| inbox.receiver.recv().ok()) else {
                 return Ok(());
             };
+            views.passes.begin(Some(clock()));
             store.handle(first);
             inbox.receiver.try_iter().take(BATCH).for_each(|event| store.handle(event));
             gather(&mut store, &inbox, sink, &clock, fsync.min(LONGEST_WAY));

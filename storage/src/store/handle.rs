@@ -56,7 +56,8 @@ impl StoreHandle {
     /// Sends an event if the channel has room, without blocking. For events that the sender repeats anyway (Raft
     /// messages).
     pub fn try_send(&self, event: Event) -> bool {
-        let sent = !self.views.passes.is_shedding() && self.sender.try_send(event).is_ok();
+        let is_shed = self.views.passes.is_shedding() && !matches!(event, Event::Shutdown);
+        let sent = !is_shed && self.sender.try_send(event).is_ok();
         self.wake.notify_one();
         sent
     }

@@ -10,7 +10,7 @@ use super::send::Router;
 use crate::timing::UNSTABLE_FOR;
 use quorate_net::PeerId;
 use quorate_storage::{NodeId, ReplicaDescriptor, ReplicaRole};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A round trip up to this is one of a local network, and counts as no distance.
@@ -57,15 +57,6 @@ impl Router {
     /// Sets the largest failure domain of each node that has one.
     pub fn set_regions(&self, regions: BTreeMap<NodeId, String>) {
         *self.regions.write() = regions;
-    }
-
-    /// Sets the nodes that are much slower than the others.
-    pub fn set_sick(&self, nodes: BTreeSet<NodeId>) {
-        *self.sick.write() = nodes;
-    }
-
-    pub(crate) fn sick(&self) -> BTreeSet<NodeId> {
-        self.sick.read().clone()
     }
 
     /// Whether the range's leader was lost or changed a moment ago.

@@ -18,7 +18,7 @@ use quorate_net::{Backoff, Message, NetError, PeerId, Runtime, Transport, codec}
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{ClusterVersion, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span, StoreHandle};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -80,8 +80,6 @@ pub struct Router {
     pub(super) windows: Mutex<super::demand::Windows>,
     /// The largest failure domain of each node that names one. Held for one lookup or change.
     pub(super) regions: RwLock<BTreeMap<NodeId, String>>,
-    /// The nodes that are much slower than the others. Held for a copy or a change.
-    pub(super) sick: RwLock<BTreeSet<NodeId>>,
     /// One permit for each processor; see `transaction/reduce.rs`.
     pub(crate) scan_permits: Arc<tokio::sync::Semaphore>,
 }
@@ -97,8 +95,8 @@ impl Router {
         let directory = Caller::new(node, Arc::new(directory), peers.clone());
         let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
         let scan_permits = Arc::new(tokio::sync::Semaphore::new(processors));
-        let (cache, promises, windows, regions, sick) = Default::default();
-        Router { node, peers, participants, directory, cache, promises, windows, regions, sick, scan_permits }
+        let (cache, promises, windows, regions) = Default::default();
+        Router { node, peers, participants, directory, cache, promises, windows, regions, scan_permits }
     }
 
     /// This node.

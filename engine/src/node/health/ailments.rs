@@ -1,6 +1,6 @@
-//! Tells operators and the node's own sessions of the [`Diagnosis`].
+//! Tells operators and load balancers of the [`Diagnosis`].
 
-use super::diagnosis::{Ailment, Diagnosis};
+use super::diagnosis::{Ailment, Diagnosis, HANG, VERY_LATE};
 use crate::node::upkeep::rest;
 use crate::node::{Inner, Node};
 use quorate_exec::cluster::Warning;
@@ -10,12 +10,11 @@ use std::time::Duration;
 
 const ROUND: Duration = Duration::from_millis(500);
 
-/// Logs each change of the diagnosis, and passes the sick nodes on to the router, until the node ends.
+/// Logs each change of the diagnosis until the node ends.
 pub(in crate::node) async fn announce(node: Weak<Inner>) {
     let mut before = Arc::<Diagnosis>::default();
     while let Some(inner) = node.upgrade() {
         let now = inner.prober.diagnosis();
-        inner.router.set_sick(now.sick());
         for change in changes(&before, &now) {
             tracing::info!("{change}");
             inner.monitor.history.event("health", change);
@@ -31,9 +30,9 @@ fn changes(before: &Diagnosis, now: &Diagnosis) -> Vec<String> {
     let ailments = ailments.filter_map(|(node, ailment)| ailment.message(*node));
     let cuts = now.cuts.difference(&before.cuts).map(cut_message);
     let ended = before.ailing.keys().filter(|node| !now.ailing.contains_key(node));
-    let ended = ended.map(|node| format!("node {} has no symptoms any more, and is on probation", node.0));
+    let ended = ended.map(|node| format!("node {} reports no symptoms any more, and is on probation", node.0));
     let fit = before.recovering.difference(&now.recovering).filter(|node| !now.ailing.contains_key(node));
-    let fit = fit.map(|node| format!("node {} may lead again", node.0));
+    let fit = fit.map(|node| format!("the probation of node {} has ended", node.0));
     ailments.chain(cuts).chain(ended).chain(fit).collect()
 }
 
@@ -52,14 +51,16 @@ impl Inner {
 }
 
 impl Node {
-    /// Why this node serves its sessions far worse than others would, if it does. A slow disk alone does not count: the node
-    /// then leads nothing, and its sessions wait for the disks of others.
+    /// Why this node can hardly serve its sessions, if that is so. A slow disk is no reason: the node then leads nothing, and its
+    /// sessions wait for the disks of others.
     pub(crate) fn impairment(&self) -> Option<String> {
-        match self.inner.prober.diagnosis().ailing.get(&self.inner.id) {
-            Some(ailment @ (Ailment::Hung(_) | Ailment::Paused(_) | Ailment::Late(_))) => {
-                ailment.message(self.inner.id)
-            }
-            Some(Ailment::SlowDisk(_) | Ailment::Cut) | None => None,
-        }
+        let inner = &self.inner;
+        let hang = inner.running.store.check_hang(inner.runtime.now().into_std());
+        let ailment = match inner.prober.diagnosis().ailing.get(&inner.id) {
+            _ if hang >= HANG => Ailment::Hung(hang),
+            Some(&ailment @ (Ailment::Paused(delay) | Ailment::Late(delay))) if delay >= VERY_LATE => ailment,
+            _ => return None,
+        };
+        ailment.message(inner.id)
     }
 }

@@ -13,7 +13,7 @@
 //!
 //! Invariant: a diagnosis only moves leaders and chooses routes; no result depends on it.
 
-use super::vitals::{LONG_PAUSE, SLOW_FSYNC, Vitals};
+use super::vitals::{LONG_PAUSE, SLOW_FSYNC, STOP, Vitals};
 use crate::node::placement::Fitness;
 use quorate_net::runtime::Instant;
 use quorate_storage::NodeId;
@@ -24,9 +24,9 @@ use std::time::Duration;
 /// A node is much worse than the others from this factor on.
 const WORSE: u32 = 5;
 /// A store whose loop has stood for this long hangs.
-const HANG: Duration = Duration::from_secs(5);
+pub(super) const HANG: Duration = Duration::from_secs(5);
 /// Answers that are this late count even if their node runs well. Less may be the queue of a link that is in full use.
-const VERY_LATE: Duration = Duration::from_millis(250);
+pub(super) const VERY_LATE: Duration = Duration::from_millis(250);
 /// How long a finding must last, and how long it must be gone.
 const LASTING: Duration = Duration::from_secs(3);
 /// The first probation, and how often it is doubled at most.
@@ -73,9 +73,7 @@ impl Ailment {
     /// The ailment of `node` for an operator. A cut is told of its link instead.
     pub(in crate::node) fn message(self, NodeId(node): NodeId) -> Option<String> {
         Some(match self {
-            Ailment::Hung(time) => {
-                format!("the disk of node {node} has hung for {} s, so the node counts as down", time.as_secs())
-            }
+            Ailment::Hung(time) => format!("the disk of node {node} has hung for {} s", time.as_secs()),
             Ailment::Paused(time) => format!(
                 "node {node} is held up for {} ms at a time; check the processors and the memory of its machine",
                 time.as_millis()
@@ -124,10 +122,12 @@ pub(super) struct History {
 
 #[derive(Debug)]
 struct Case {
-    ailment: Ailment,
-    first_found: Instant,
+    /// The fitness that the last finding has led to, and since when none has been better.
+    fitness: Fitness,
+    since: Instant,
     last_found: Instant,
-    is_confirmed: bool,
+    /// The last finding that has lasted.
+    confirmed: Option<Ailment>,
 }
 
 #[derive(Debug)]
@@ -142,25 +142,28 @@ impl History {
         let mut found: BTreeMap<NodeId, Ailment> = blamed(&cuts).map(|node| (node, Ailment::Cut)).collect();
         let examination = Examination::of(reports);
         found.extend(reports.iter().filter_map(|(node, own)| Some((*node, examination.ailment(*node, own)?))));
-        self.cases
-            .retain(|node, case| found.contains_key(node) || case.is_confirmed && now < case.last_found + LASTING);
+        let lingers = |case: &Case| case.confirmed.is_some() && now < case.last_found + LASTING;
+        self.cases.retain(|node, case| found.contains_key(node) || lingers(case));
         self.probations.retain(|_, probation| now < probation.end + FORGIVEN);
         found.into_iter().for_each(|(node, ailment)| self.note(node, ailment, now));
-        let confirmed = self.cases.iter().filter(|(_, case)| case.is_confirmed);
-        let ailing: BTreeMap<NodeId, Ailment> = confirmed.map(|(node, case)| (*node, case.ailment)).collect();
+        let confirmed = self.cases.iter().filter_map(|(node, case)| Some((*node, case.confirmed?)));
+        let ailing: BTreeMap<NodeId, Ailment> = confirmed.collect();
         cuts.retain(|(one, other)| ailing.contains_key(one) || ailing.contains_key(other));
         let on_probation = self.probations.iter().filter(|(node, it)| now < it.end && !ailing.contains_key(node));
         Diagnosis { recovering: on_probation.map(|(node, _)| *node).collect(), ailing, cuts }
     }
 
     fn note(&mut self, node: NodeId, ailment: Ailment, now: Instant) {
-        let new = Case { ailment, first_found: now, last_found: now, is_confirmed: false };
-        let case = self.cases.entry(node).or_insert(new);
-        (case.ailment, case.last_found) = (ailment, now);
-        if now < case.first_found + LASTING {
+        let fitness = ailment.fitness();
+        let case = self.cases.entry(node).or_insert(Case { fitness, since: now, last_found: now, confirmed: None });
+        if fitness > case.fitness {
+            case.since = now;
+        }
+        (case.fitness, case.last_found) = (fitness, now);
+        if now < case.since + LASTING {
             return;
         }
-        let is_new = !std::mem::replace(&mut case.is_confirmed, true);
+        let is_new = case.confirmed.replace(ailment).is_none();
         let doublings = self.probations.get(&node).map_or(0, |former| former.doublings + u32::from(is_new));
         let doublings = doublings.min(PROBATION.1);
         self.probations.insert(node, Probation { doublings, end: now + PROBATION.0 * (1 << doublings) });
@@ -205,7 +208,9 @@ impl<'a> Examination<'a> {
             let usual = others.get(others.len() / 2)?;
             (value >= usual.saturating_mul(WORSE) || planted("sick-like-all")).then_some(value)
         };
-        let paused = || excess(LONG_PAUSE, &|_, vitals| Some(vitals.pause)).filter(|_| lateness(node) >= LONG_PAUSE);
+        // The peers of a node that stops get no late answers, but none at all.
+        let is_noticed = |pause: &Duration| lateness(node) >= LONG_PAUSE || *pause >= STOP;
+        let paused = || excess(LONG_PAUSE, &|_, vitals| Some(vitals.pause)).filter(is_noticed);
         (excess(HANG, &|_, vitals| Some(vitals.hang)).map(Ailment::Hung))
             .or_else(|| paused().map(Ailment::Paused))
             .or_else(|| excess(SLOW_FSYNC, &|_, vitals| vitals.fsync).map(Ailment::SlowDisk))
@@ -295,6 +300,17 @@ mod tests {
         assert_eq!(cut(&[(0, 1), (1, 0)]), "0:cut 1:cut");
         assert_eq!(cut(&[(0, 1), (1, 0), (0, 2), (2, 0)]), "0:cut");
         assert_eq!(cut(&[(1, 0), (2, 0), (3, 0), (4, 0)]), "", "the last report of a node that has died");
+    }
+
+    #[test]
+    fn a_worse_finding_must_last_too() {
+        let (mut history, began, mut all) = (History::default(), Instant::now(), well(3));
+        (all[0].silent, all[1].silent) = ([NodeId(1)].into(), [NodeId(0)].into());
+        history.diagnose(&reports(&all), began);
+        history.diagnose(&reports(&all), began + LASTING);
+        all[0].fsync = Some(ms(500));
+        let found = [2, 3].map(|times| history.diagnose(&reports(&all), began + LASTING * times).ailing[&NodeId(0)]);
+        assert_eq!(found, [Ailment::Cut, Ailment::SlowDisk(ms(500))]);
     }
 
     #[test]

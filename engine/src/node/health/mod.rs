@@ -79,9 +79,6 @@ impl Health {
     pub const DAMAGED: &str =
         "SELECT node_id FROM quorate.scrubs WHERE damaged_files <> '{}' OR damaged_ranges <> '{}'";
 
-    /// The query for the sick nodes and cut links of [`Health::sentence_with`].
-    pub const AILMENTS: &str = "SELECT message FROM quorate.warnings WHERE kind IN ('node', 'link')";
-
     /// Sums up the nodes, each with its id and whether it is live, and the voters of each range.
     pub fn of(nodes: &[(u64, bool)], ranges: impl Iterator<Item = Voters>, factor: usize) -> Health {
         let down: Vec<u64> = nodes.iter().filter(|(_, is_live)| !is_live).map(|(id, _)| *id).collect();

@@ -11,7 +11,7 @@
 //! for the ranges that it believes it leads, and keep the locks of sessions that cannot end.
 
 use super::diagnosis::{Diagnosis, History, Reports};
-use super::vitals::{LONG_PAUSE, Vitals, Window};
+use super::vitals::{LONG_PAUSE, Pauses, Vitals, Window};
 use bytes::Bytes;
 use futures::future::{Either, pending, select};
 use futures::stream::{FuturesUnordered, StreamExt};
@@ -57,7 +57,9 @@ pub(in crate::node) struct Prober {
 #[derive(Default)]
 struct State {
     own: Vitals,
-    pauses: Window,
+    /// Whether a peer has probed this node. One that joins may need a detour to learn the cluster's version.
+    was_probed: bool,
+    pauses: Pauses,
     fsyncs: Window,
     /// The store's fsyncs as of the last round.
     synced: Histogram,
@@ -176,6 +178,7 @@ impl Prober {
     /// Answers a probe.
     pub(in crate::node) fn answer(&self, from: NodeId, payload: &[u8]) -> Bytes {
         let mut state = self.state.lock();
+        state.was_probed = true;
         if let (Some(link), Ok(vitals)) = (state.links.get_mut(&from), codec::decode(payload)) {
             link.report = Some((vitals, self.runtime.now()));
         }
@@ -193,7 +196,7 @@ impl Prober {
                 pending::<()>().await;
             };
             self.runtime.timeout(pause, probing).await;
-            if self.store.version().has(Feature::Health) {
+            if self.store.version().has(Feature::Health) || self.state.lock().was_probed {
                 probes.extend(self.round(due).into_iter().map(|peer| self.probe(peer)));
             }
         }
@@ -218,12 +221,12 @@ impl Prober {
         let (synced, hang) = (self.store.syncs(), self.store.check_hang(now.into_std()));
         let lately = synced.since(&std::mem::replace(&mut state.synced, synced.clone()));
         let mean = u32::try_from(lately.count()).ok().and_then(|count| lately.sum().checked_div(count));
-        if let Some(fsync) = mean.or(Some(hang).filter(|hang| *hang >= PATIENCE)) {
-            state.fsyncs.add(now, fsync);
+        if let Some(mean) = mean {
+            state.fsyncs.add(now, mean);
         }
         let late = state.links.iter().filter_map(|(peer, link)| Some((*peer, link.lateness.value(now)?)));
         state.own = Vitals {
-            pause: state.pauses.value(now).unwrap_or_default(),
+            pause: state.pauses.value(now),
             fsync: state.fsyncs.value(now),
             hang,
             silent: state.links.iter().filter(|(_, link)| link.is_silent).map(|(peer, _)| *peer).collect(),

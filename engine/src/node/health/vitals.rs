@@ -11,17 +11,22 @@ pub(super) const LONG_PAUSE: Duration = Duration::from_millis(20);
 /// From this length on, an fsync may be a symptom.
 pub(super) const SLOW_FSYNC: Duration = Duration::from_millis(100);
 
+/// From this length on, two pauses are a symptom. Each takes so long that a window would never have more of them.
+pub(super) const STOP: Duration = Duration::from_secs(1);
+
 /// A window keeps this many samples.
 const SAMPLES: usize = 8;
-/// This many samples of a window must reach a value for it to count, so that one long pause is no sickness.
+/// This many samples of a window must reach a value for it to count, so that a single stall is no sickness.
 const REPEATS: usize = 3;
 /// A sample counts for this long. An idle disk gives no newer ones.
-const SAMPLE_LIFE: Duration = Duration::from_secs(30);
+const SAMPLE_LIFE: Duration = Duration::from_secs(15);
+/// The time within which a second stop counts, and for which it then does.
+const STOP_LIFE: Duration = Duration::from_secs(30);
 
 /// A node's report. It names other nodes only where something is wrong, so it stays small in a large cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Vitals {
-    /// How late an idle thread of the process wakes. The node's own load hardly delays such a thread.
+    /// How late an idle thread of the process wakes. Load hardly delays such a thread, unless it exhausts a quota of CPU time.
     pub(super) pause: Duration,
     /// How long the fsyncs of the log take; `None` if there have been too few.
     pub(super) fsync: Option<Duration>,
@@ -54,11 +59,65 @@ impl Window {
         self.0.push_back((now, sample));
     }
 
-    /// The greatest value that [`REPEATS`] samples reach.
+    /// The greatest value that [`REPEATS`] samples reach, one of them in the newer half of the window.
     pub(super) fn value(&self, now: Instant) -> Option<Duration> {
-        let recent = self.0.iter().filter(|(taken, _)| now < *taken + SAMPLE_LIFE);
+        let recent = self.0.iter().rev().take_while(|(taken, _)| now < *taken + SAMPLE_LIFE);
         let mut samples: Vec<Duration> = recent.map(|(_, sample)| *sample).collect();
+        let lately = samples.iter().take(SAMPLES / 2).max().copied();
         samples.sort_unstable();
-        samples.iter().rev().nth(REPEATS - 1).copied()
+        samples.iter().rev().nth(REPEATS - 1).copied().min(lately)
+    }
+}
+
+/// The pauses of this process.
+#[derive(Debug, Default)]
+pub(super) struct Pauses {
+    window: Window,
+    /// The end and the length of the last two stops, the newer one last.
+    stops: [Option<(Instant, Duration)>; 2],
+}
+
+impl Pauses {
+    pub(super) fn add(&mut self, now: Instant, pause: Duration) {
+        self.window.add(now, pause);
+        if pause >= STOP {
+            self.stops = [self.stops[1], Some((now, pause))];
+        }
+    }
+
+    pub(super) fn value(&self, now: Instant) -> Duration {
+        let repeated = match self.stops {
+            [Some((first, one)), Some((second, other))] if second - other < first + STOP_LIFE => {
+                (now < second + STOP_LIFE).then_some(one.min(other))
+            }
+            _ => None,
+        };
+        self.window.value(now).max(repeated).unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The value after rounds of half a second that end so many milliseconds late.
+    fn pause_after(delays: impl IntoIterator<Item = u64>) -> u128 {
+        let (mut pauses, mut now) = (Pauses::default(), Instant::now());
+        for delay in delays.into_iter().map(Duration::from_millis) {
+            now += Duration::from_millis(500) + delay;
+            pauses.add(now, delay);
+        }
+        pauses.value(now).as_millis()
+    }
+
+    #[test]
+    fn only_pauses_that_repeat_and_go_on_count() {
+        let calm = |rounds| std::iter::repeat_n(0, rounds);
+        assert_eq!(pause_after([0, 0, 0, 9_000, 0]), 0);
+        assert_eq!(pause_after([300, 0, 500, 0, 400, 0]), 300);
+        assert_eq!(pause_after([300, 500, 400].into_iter().chain(calm(4))), 0);
+        assert_eq!(pause_after([8_000].into_iter().chain(calm(20)).chain([9_000]).chain(calm(20))), 8_000);
+        assert_eq!(pause_after([8_000, 9_000].into_iter().chain(calm(60))), 0);
+        assert_eq!(pause_after([8_000].into_iter().chain(calm(60)).chain([9_000])), 0);
     }
 }

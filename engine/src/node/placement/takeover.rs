@@ -13,8 +13,8 @@ use crate::node::upkeep::rest;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::mutation::planted;
-use quorate_storage::store::{Event, ReplicaView};
-use quorate_storage::{NodeId, ReplicaRole, Role};
+use quorate_storage::store::Event;
+use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaRole, Role};
 use std::collections::BTreeMap;
 use std::sync::Weak;
 use std::time::Duration;
@@ -27,45 +27,65 @@ const HEAD_START: Duration = Duration::from_secs(2);
 /// Maximum elections that a node forces in one round. The directory and the oracle come first.
 const ELECTIONS: usize = 250;
 
+/// For each leadership of a sick node, by range and term: since when this node has known of it.
+type Waits = BTreeMap<(RangeId, u64), Instant>;
+
 /// Watches for sick leaders until the node ends.
 pub(crate) async fn run(node: Weak<Inner>) {
-    let mut since = BTreeMap::<NodeId, Instant>::new();
+    let mut waits = Waits::new();
     while let Some(inner) = node.upgrade() {
-        let (sick, now) = (inner.prober.diagnosis().sick(), inner.runtime.now());
-        since.retain(|node, _| sick.contains(node));
-        for leader in sick.into_iter().filter(|_| !planted("sick-leader-kept")) {
-            inner.take_over(leader, now - *since.entry(leader).or_insert(now));
+        let before = std::mem::take(&mut waits);
+        for leader in inner.prober.diagnosis().sick().into_iter().filter(|_| !planted("sick-leader-kept")) {
+            waits.extend(inner.take_over(leader, &before));
         }
         rest(inner, ROUND).await;
     }
 }
 
 impl Inner {
-    /// Forces the elections that are this node's to force, after `leader` has been sick for `waited`.
-    fn take_over(&self, leader: NodeId, waited: Duration) {
-        let (store, accusers) = (&self.running.store, self.prober.accusers(leader));
-        let (unfit, preferred) = (self.prober.diagnosis().unfit(), self.members.preferred());
-        let is_due = |view: &ReplicaView| {
-            let voters = view.descriptor.replicas.iter().filter(|replica| replica.role == ReplicaRole::Voter);
-            let fitness = |node: &NodeId| unfit.get(node).copied().unwrap_or_default();
-            let mut heirs = Vec::from_iter(voters.map(|voter| voter.node).filter(|it| fitness(it) < Fitness::Sick));
-            // Each range has another first heir, so that the leaderships spread.
-            let first = (view.descriptor.id.0 as usize).checked_rem(heirs.len()).unwrap_or(0);
-            heirs.rotate_left(first);
-            heirs.indirect_sort_by_key(|node| (fitness(node), !self.members.locality(*node).is_within(&preferred)));
-            let turn = (0..).zip(heirs).find(|(_, heir)| *heir == self.id);
-            turn.is_some_and(|(place, _)| waited >= GRACE + HEAD_START * place)
-                && has_majority(&view.descriptor, &accusers)
-        };
-        let led = store.all_views().into_iter().filter(|view| view.role == Role::Follower(Some(leader)));
-        for view in led.filter(is_due).take(ELECTIONS) {
-            let range = view.descriptor.id;
-            if store.try_send(Event::Depose { range, term: view.term }) {
-                tracing::info!(%range, %leader, "forces an election, because the leader is sick");
-                self.monitor
-                    .history
-                    .event("health", format!("forces an election in {range} against node {}", leader.0));
+    /// Forces the elections against `leader` that are due, and returns all its leaderships.
+    fn take_over(&self, leader: NodeId, before: &Waits) -> Waits {
+        let (store, now) = (&self.running.store, self.runtime.now());
+        let (accusers, heirs) = (self.prober.accusers(leader), self.heirs());
+        let (mut waits, mut forced) = (Waits::new(), 0);
+        for view in store.all_views().into_iter().filter(|view| view.role == Role::Follower(Some(leader))) {
+            let (range, term) = (view.descriptor.id, view.term);
+            let since = *waits.entry((range, term)).or_insert(before.get(&(range, term)).copied().unwrap_or(now));
+            let place = place_among_heirs(self.id, &view.descriptor, &heirs);
+            let is_due = place.is_some_and(|place| now >= since + GRACE + HEAD_START * place);
+            if is_due && forced < ELECTIONS && has_majority(&view.descriptor, &accusers) {
+                forced += usize::from(store.try_send(Event::Depose { range, term }));
             }
         }
+        if forced > 0 {
+            let event = format!("forces elections against node {}, which is sick: {forced}", leader.0);
+            tracing::info!("{event}");
+            self.monitor.history.event("health", event);
+        }
+        waits
     }
+
+    fn heirs(&self) -> Heirs {
+        let (unfit, preferred) = (self.prober.diagnosis().unfit(), self.members.preferred());
+        let is_willing = |node: &NodeId| *node != self.id || !self.draining.is_cancelled();
+        let rank = |node: NodeId| {
+            let fitness = unfit.get(&node).copied().unwrap_or_default();
+            (fitness < Fitness::Sick).then(|| (node, (fitness, !self.members.locality(node).is_within(&preferred))))
+        };
+        self.sound_nodes().into_iter().filter(is_willing).filter_map(rank).collect()
+    }
+}
+
+/// The nodes that could lead instead, each with its rank: its fitness, and whether it lies outside of the preferred locality.
+type Heirs = BTreeMap<NodeId, (Fitness, bool)>;
+
+/// The number of a range's voters whose turn comes before that of `node`.
+fn place_among_heirs(node: NodeId, range: &RangeDescriptor, heirs: &Heirs) -> Option<u32> {
+    let voters = range.replicas.iter().filter(|replica| replica.role == ReplicaRole::Voter);
+    let mut order = Vec::from_iter(voters.map(|voter| voter.node).filter(|voter| heirs.contains_key(voter)));
+    // Each range has another first heir, so that the leaderships spread.
+    let first = (range.id.0 as usize).checked_rem(order.len())?;
+    order.rotate_left(first);
+    order.indirect_sort_by_key(|heir| heirs[heir]);
+    (0..).zip(order).find(|(_, heir)| *heir == node).map(|(place, _)| place)
 }

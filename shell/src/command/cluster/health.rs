@@ -19,9 +19,7 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
     let health = Health { damaged, ..health_of(&nodes, &ranges, factor(connection).await) };
     // A server without this setting is of 0.1.0, whose cluster version is 1.
     let version = number(connection, "SHOW cluster_version").await.unwrap_or(1);
-    let warnings =
-        messages(connection, "SELECT message FROM quorate.warnings WHERE kind NOT IN ('node', 'link')").await;
-    let ailments = messages(connection, Health::AILMENTS).await;
+    let (ailments, warnings) = warnings(connection).await;
     let mut text = harmless(&health.sentence_with(&ailments)).to_string();
     match upgraded(&nodes, version) {
         0 => {}
@@ -64,10 +62,15 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
     Ok(())
 }
 
-/// The messages that `sql` finds in `quorate.warnings`, which older servers lack.
-async fn messages(connection: &mut dyn Connection, sql: &str) -> Vec<String> {
-    let found = query(connection, sql).await;
-    found.map(|found| found.rows.into_iter().flatten().flatten().collect()).unwrap_or_default()
+/// The messages of `quorate.warnings`, which older servers lack: those on sick nodes and cut links, and the others.
+async fn warnings(connection: &mut dyn Connection) -> (Vec<String>, Vec<String>) {
+    let found = query(connection, "SELECT kind, message FROM quorate.warnings").await;
+    let (mut ailments, mut others) = (Vec::new(), Vec::new());
+    for row in found.map(|found| found.rows).unwrap_or_default() {
+        let [Some(kind), Some(message)] = &row[..] else { continue };
+        if matches!(kind.as_str(), "node" | "link") { &mut ailments } else { &mut others }.push(message.clone());
+    }
+    (ailments, others)
 }
 
 /// The age of the newest backup in seconds, and sentences about backups; `None` for a server that knows none.
