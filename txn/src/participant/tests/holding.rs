@@ -1,10 +1,12 @@
 //! Volatile locks across a change of leader.
 
 use super::world::*;
-use crate::api::{Holding, LockMode, LockWait, Read, Reply, Request, TxnMeta};
+use crate::api::{Holding, LockClaim, LockMode, LockWait, RangeRequest, Read, RegisterState, Reply, Request, TxnMeta};
+use crate::commit::Core;
 use crate::lock::Grant;
+use crate::{TxnId, record};
 use quorate_storage::store::Event;
-use quorate_storage::{NodeId, RangeId};
+use quorate_storage::{Command, Keyspace, NodeId, Op, RangeId};
 
 fn lock(meta: TxnMeta, key: u8, wait: LockWait, held: Option<Grant>) -> Request {
     let (reads, lock) = (vec![Read::Get { key: vec![key] }], (LockMode::Update, wait));
@@ -81,6 +83,45 @@ async fn a_leader_that_is_not_relieved_goes_on_with_its_locks() {
     led_after(&world, leader.term()).await;
     assert_eq!(holds(&world, LEFT, 0x21, later).await, Reply::LocksLost);
     assert_eq!(holds(&world, LEFT, 0x20, holding).await, Reply::LocksLost);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_commit_that_fails_after_passing_on_a_lock_loses_its_claim() {
+    let world = World::new(3).await;
+    let [writer, waiter, bystander] = [1, 2, 3].map(|age| world.begin(age));
+    let (lost, kept) = (locked(&world, LEFT, writer, &[0x20]).await, locked(&world, LEFT, bystander, &[0x21]).await);
+    let waiting = world.start(LEFT, lock(waiter, 0x20, LockWait::Wait, None)).await;
+    let (leader, mut txn) = (world.leader(LEFT).await, prepare(writer, 0x20, "a"));
+    txn.commit_id = world.commit_id();
+    // A marker that is not applied yet when the commit is evaluated makes its guard fail.
+    world.cut.lock().insert(leader.node);
+    let core = Core { state: RegisterState::Aborted, ..Core::default() };
+    let (key, value) = (record::header_key(&record(&txn)), record::Header::decided(1, core).encode());
+    let (store, generation) = (leader.store.clone(), leader.store.view(LEFT).unwrap().descriptor.generation);
+    let ops = vec![Op::Put { keyspace: Keyspace::Record, key, value }];
+    let marker = Command { generation, term: leader.term(), guards: Vec::new(), ops, admin: None };
+    tokio::spawn(async move { store.propose(LEFT, marker).await });
+    world.pause(1).await;
+    let commit = leader.handle(RangeRequest { range: LEFT, generation, request: Request::CommitOneHolding(txn, lost) });
+    let heal = async {
+        world.pause(1).await;
+        world.cut.lock().clear();
+    };
+    assert_eq!(tokio::join!(commit, heal).0, Reply::Aborted);
+    assert!(matches!(waiting.await.unwrap(), Reply::Locked { .. } | Reply::LockedAfter { .. }));
+    world.cut.lock().insert(leader.node);
+    led_after(&world, leader.term()).await;
+    let claim = |holding, meta: TxnMeta| {
+        Request::Reclaim(LockClaim {
+            holding,
+            start: meta.start,
+            locks: Vec::new(),
+            commit_id: TxnId(0),
+            is_detached: false,
+        })
+    };
+    assert_eq!(world.ask(LEFT, claim(lost, writer)).await, Reply::LocksLost);
+    assert!(matches!(world.ask(LEFT, claim(kept, bystander)).await, Reply::Reclaimed(grant) if grant != kept.grant));
 }
 
 #[tokio::test(start_paused = true)]

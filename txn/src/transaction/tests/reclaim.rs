@@ -3,7 +3,8 @@
 use super::world::{World, key};
 use crate::api::{Extent, LockClass, LockTerms, Read, Reply, Request};
 use crate::{
-    Client, CommitPath, Error, First, Isolation, LockMode, LockWait, Reason, RetryReason, Transaction, TxnOptions,
+    Client, CommitPath, CommitProtocol, Error, First, Isolation, LockMode, LockWait, Reason, RetryReason, Transaction,
+    TxnOptions,
 };
 use quorate_storage::RangeId;
 use std::time::Duration;
@@ -78,12 +79,16 @@ pub(super) async fn a_commit_in_flight_keeps_the_locks_that_it_does_not_write() 
 
 #[tokio::test(start_paused = true)]
 async fn votes_outlast_the_election() {
-    let (world, leader, gateway) = cluster(84).await;
-    let mut txn = holder(&gateway, &key(0, "a")).await;
-    (0..3).for_each(|range| txn.put(key(range, "a"), Vec::new()));
-    txn.drawn = Some(gateway.oracle().fresh_commit_id().await.unwrap());
-    world.cut_off(leader as u64 + 1);
-    assert_eq!(txn.commit().await.unwrap().path, CommitPath::ThreePhase { participants: 3, reason: Reason::Pushed });
+    for protocol in [CommitProtocol::OneRound, CommitProtocol::ThreePhase] {
+        let (world, leader, gateway) = cluster(84).await;
+        let mut txn = holder(&gateway, &key(0, "a")).await;
+        (0..3).for_each(|range| txn.put(key(range, "a"), Vec::new()));
+        txn.drawn = Some(gateway.oracle().fresh_commit_id().await.unwrap());
+        txn.set_commit_protocol(protocol);
+        world.cut_off(leader as u64 + 1);
+        let reason = if protocol == CommitProtocol::OneRound { Reason::Pushed } else { Reason::Requested };
+        assert_eq!(txn.commit().await.unwrap().path, CommitPath::ThreePhase { participants: 3, reason });
+    }
 }
 
 #[tokio::test(start_paused = true)]
