@@ -215,6 +215,17 @@ fn a_row_that_its_condition_has_written_stays_locked() {
 }
 
 #[test]
+fn a_row_that_fails_a_condition_with_locks_of_its_own_is_released() {
+    scene("", async |_, mut holder, mut other| {
+        create_jobs(&mut holder, JOBS[0]).await;
+        holder.run("CREATE FUNCTION touch(key int) RETURNS bool LANGUAGE sql AS 'SELECT false FROM job WHERE id = key FOR UPDATE'").await;
+        holder.run("BEGIN; SELECT FROM job WHERE id = 1 AND touch(id + 1) FOR UPDATE").await;
+        assert_eq!(other.code("SELECT FROM job WHERE id = 1 FOR UPDATE NOWAIT").await, "");
+        assert_eq!(other.code("SELECT FROM job WHERE id = 2 FOR UPDATE NOWAIT").await, "55P03");
+    });
+}
+
+#[test]
 fn skip_locked_strengthens_the_lock_of_an_updated_row_or_skips_it() {
     scene("", async |_, mut worker, mut sharer| {
         let update = format!("{READ_COMMITTED}; UPDATE t SET n = 1 WHERE id = 1; INSERT INTO t VALUES (2, 0)");

@@ -46,20 +46,23 @@ impl Transaction {
         self.advance().await
     }
 
-    /// Whether a row lock was requested since `mark`.
-    pub fn has_locked_since(&self, mark: Mark) -> bool {
-        self.lock_requests > mark.locks
+    /// Makes the next lock of each row a request, also where the transaction has it already. Its range then knows that the lock
+    /// is wanted again, and keeps it in [`Transaction::unlock_key`].
+    pub fn forget_locked_rows(&mut self) {
+        self.known = Known::default();
     }
 
-    /// Releases the lock of `key`, which is the only one requested since `mark`. Waits for the answer, since a late release
-    /// would take away the next lock of that key.
+    /// Releases the lock of `key`, which is the only one requested between two marks, unless it was requested again since. Waits for
+    /// the answer, since a late release would take away the next lock of that key.
     #[crate::boxed]
-    pub async fn unlock_key(&mut self, key: &[u8], mark: Mark) {
-        let (after, up_to) = (mark.locks.max(self.kept_locks), self.lock_requests);
+    pub async fn unlock_key(&mut self, key: &[u8], before: Mark, locked: Mark) {
+        let (after, up_to) = (before.locks.max(self.kept_locks), locked.locks);
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
-        self.known = Known::default();
-        self.memory.unlock_after(after);
-        self.taken.release_after(after);
+        self.forget_locked_rows();
+        if up_to == self.lock_requests {
+            self.memory.unlock_after(after);
+            self.taken.release_after(after);
+        }
         unlock(self.client.router(), Span::point(key), || Request::UnlockSince { attempt, after, up_to }).await;
     }
 }

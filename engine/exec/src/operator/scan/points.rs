@@ -62,7 +62,7 @@ async fn lock_first(
     rows: &mut Vec<Row>,
     context: &mut Context<'_>,
 ) -> Result<Option<usize>> {
-    // A routine in the filter may take locks of its own, after which the row cannot be released.
+    // The lock goes first only where it spares a conflict, or where the filter cannot tell.
     let is_pure = scan.filter.as_ref().is_none_or(|filter| !filter.is_volatile() && !filter.calls_routine());
     let is_serializable = matches!(context.txn.isolation(), Isolation::Serializable);
     let Some(lock) = scan.lock.filter(|_| is_pure || is_serializable) else { return Ok(None) };
@@ -80,12 +80,14 @@ async fn lock_first(
     };
     context.count_entries(1);
     let locked = context.txn.mark();
+    if !is_pure {
+        // A routine in the filter may lock this very row.
+        context.txn.forget_locked_rows();
+    }
     match take_row(scan, layout, (key, &value), context).await? {
         Some(row) => rows.push(row),
-        // A routine that locks or writes this very row needs no request for it.
-        None if !is_pure && context.env.nesting.calls.may_write() => {}
-        None if is_last_read(context) || context.txn.has_locked_since(locked) => {}
-        None => context.txn.unlock_key(key, mark).await,
+        None if is_last_read(context) => {}
+        None => context.txn.unlock_key(key, mark, locked).await,
     }
     Ok(Some(1))
 }
