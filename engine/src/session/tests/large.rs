@@ -3,6 +3,7 @@
 use super::{Lines, answer, connect, run_all};
 use crate::error::SqlState;
 use crate::node::{Node, NodeOptions};
+use crate::session::ExecuteMode;
 use quorate_function::aggregate::AggregateFunction;
 use quorate_function::{Builtin, FAMILIES, Param, Signature, Volatility};
 use quorate_net::Runtime;
@@ -163,16 +164,24 @@ async fn values_that_would_not_fit_are_refused() {
 }
 
 #[tokio::test]
-async fn a_cursor_locks_ahead_only_the_rows_that_fit_in_memory() {
+async fn a_portal_locks_ahead_only_the_rows_that_fit_in_memory() {
     let node = Node::start(NodeOptions { query_memory: Some(4 << 20), ..NodeOptions::memory() }).await.unwrap();
     let mut holder = connect(node.gateway(), "postgres").await.unwrap();
     let mut other = connect(node.gateway(), "postgres").await.unwrap();
     let fill = "INSERT INTO t SELECT g, repeat('x', 1000) FROM generate_series(1, 6000) g";
     run_all(&mut holder, &["CREATE TABLE t (id int PRIMARY KEY, pad text)", fill]).await;
-    let open = "BEGIN ISOLATION LEVEL READ COMMITTED; DECLARE c CURSOR FOR \
-        SELECT t.* FROM t LEFT JOIN (VALUES ('')) v (pad) ON v.pad = t.pad FOR UPDATE OF t; MOVE 1 c";
-    run_all(&mut holder, &[open]).await;
+    run_all(&mut holder, &["BEGIN ISOLATION LEVEL READ COMMITTED"]).await;
+    let prepared = holder.prepare("SELECT * FROM t FOR UPDATE", &[]).await.unwrap();
+    let mut portal = holder.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await.unwrap();
     let free = answer(&mut other, "SELECT id FROM t WHERE id IN (2, 6000) FOR UPDATE SKIP LOCKED").await;
     assert_eq!(free, "id\n6000\nSELECT 1\n");
-    assert_eq!(answer(&mut holder, "MOVE ALL c").await, "MOVE 5999\n");
+    let mut rows = 0;
+    loop {
+        let fetched = holder.fetch(&mut portal, 0).await.unwrap();
+        rows += fetched.rows.len();
+        if fetched.done {
+            break;
+        }
+    }
+    assert_eq!(rows, 6000);
 }
