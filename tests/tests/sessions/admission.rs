@@ -1,7 +1,9 @@
 //! Admission control: who waits for a slot, who passes, and who takes none.
 
 use super::{READ_COMMITTED, Session, scene};
+use futures::StreamExt;
 use futures::future::join_all;
+use futures::stream::FuturesUnordered;
 use quorate_tests::simulation::{Path, World};
 use quorate_txn::admission::{Admission, Ticket};
 use std::num::NonZero;
@@ -159,7 +161,8 @@ fn slots_last_longer_where_all_work_is_slow() {
             ticket.run(pin!(sleep(100 * MILLISECOND))).await;
             Instant::now()
         };
-        let ends = join_all((0..30).map(|_| transaction())).await;
+        // Unlike `join_all`, this polls only the transactions that were woken.
+        let ends: Vec<Instant> = (0..30).map(|_| transaction()).collect::<FuturesUnordered<_>>().collect().await;
         assert!(ends[1] - ends[0] < 100 * MILLISECOND && ends[29] - ends[28] >= 100 * MILLISECOND);
     });
 }

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //!   statements without a plan      COMMIT, COMMIT PREPARED, SET, FETCH, CANCEL JOB: they do not come here
-//!   queries of no table            health checks, system views, pg_cancel_backend, pg_advisory_unlock
+//!   queries of no user table       health checks, system views, pg_cancel_backend, pg_advisory_unlock
 //!   sessions with advisory locks   others may be waiting for them
 //! ```
 //! Invariant: a session that waits for admission holds no lock.
@@ -13,6 +13,7 @@ use crate::error::{Error, SqlState};
 use crate::session::cancel::unless_stopped;
 use crate::session::{ExecuteMode, Execution, Prepared, Session};
 use crate::sql::types::Value;
+use quorate_planner::catalog::FIRST_USER_OID;
 use quorate_planner::plan::PlanBody;
 use quorate_txn::Transaction;
 use quorate_txn::admission::Ticket;
@@ -77,7 +78,9 @@ impl Session {
 /// Whether a statement only looks at the system, or computes by itself.
 fn uses_no_data(prepared: &Prepared) -> bool {
     prepared.plans.lock().last().is_some_and(|planned| match planned.program.plan.body {
-        PlanBody::Query(_) => planned.gates.is_empty() && !planned.program.calls_routine(),
+        PlanBody::Query(_) => {
+            planned.gates.iter().all(|gate| gate.object < FIRST_USER_OID) && !planned.program.calls_routine()
+        }
         PlanBody::ShowNodes | PlanBody::ShowRanges { .. } => true,
         _ => false,
     })
