@@ -6,12 +6,12 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "superseded-unasked",
         what: "an attempt on path FAST is superseded because of silence",
-        finder: Finder::Seed { workload: "bank", seed: 21, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 27, within: Some(200) },
     },
     Mutation {
         name: "token-open",
         what: "a client is told that its commit was aborted, while its gateway may try again",
-        finder: Finder::Seed { workload: "bank", seed: 81, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 84, within: Some(200) },
     },
     Mutation {
         name: "decided-without-quorum",
@@ -76,7 +76,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "fast-aborted-unasked",
         what: "a coordinator of one-round commit that misses a vote aborts without asking the registers",
-        finder: Finder::Seed { workload: "bank", seed: 15, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 27, within: Some(200) },
     },
     Mutation {
         name: "fast-decided-without-all",

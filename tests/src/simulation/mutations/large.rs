@@ -66,6 +66,6 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "committed-unnoted",
         what: "a refresh finds nothing changed where a large transaction was committed",
-        finder: Finder::Seed { workload: "large", seed: 8, within: Some(200) },
+        finder: Finder::Seed { workload: "large", seed: 9, within: Some(200) },
     },
 ];

@@ -31,7 +31,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "promise-forgotten",
         what: "reads leave no promise",
-        finder: Finder::Seed { workload: "list-append", seed: 11, within: Some(200) },
+        finder: Finder::Seed { workload: "list-append", seed: 13, within: Some(200) },
     },
     Mutation {
         name: "refresh-unchecked",
