@@ -132,7 +132,9 @@ impl Player<'_> {
         let victims = |all: &[Progress]| Vec::from_iter((0..SESSIONS).filter(|at| all[*at].state() == Some("40P01")));
         let has_waited = match (&victims(expected)[..], &victims(actual)[..]) {
             ([one], [other]) if one != other => return Some(DEADLOCK),
-            _ if !actual[session].waits() && self.is_behind_waiter(session, expected) => return Some(BEHIND_WAITER),
+            _ if !actual[session].waits() && self.is_behind_waiter(session, expected, &actual[session]) => {
+                return Some(BEHIND_WAITER);
+            }
             _ => actual[session].waits() || actual[session].state() == Some("55P03"),
         };
         let (step, expected) = (self.outcome.last_step(session).filter(|_| has_waited)?, &expected[session]);
@@ -160,13 +162,16 @@ impl Player<'_> {
         self.postgres.observer.column(&probe).await.is_ok_and(|answer| answer == ["t"])
     }
 
-    /// Whether a shared lock waits in PostgreSQL only for other waiters, right after a partial rollback.
-    fn is_behind_waiter(&self, session: usize, expected: &[Progress]) -> bool {
+    /// Whether a shared lock waits in PostgreSQL only for other waiters, or gives up beside one, right after a partial rollback.
+    fn is_behind_waiter(&self, session: usize, expected: &[Progress], actual: &Progress) -> bool {
         let says = |session, words| self.outcome.last_step(session).is_some_and(|step| step.sql.contains(words));
-        expected[session].waits()
+        let is_queued = expected[session].waits()
+            && self.beside(session).all(|other| expected[other].waits() || !self.postgres.waits_for(session, other));
+        let skips = says(session, "SKIP LOCKED") && expected[session].has_skipped(actual, says(session, "LIMIT"));
+        let gives_up = skips || expected[session].state() == Some("55P03");
+        (is_queued || gives_up && self.beside(session).any(|other| expected[other].waits()))
             && says(session, " SHARE")
             && self.beside(session).any(|other| says(other, "ROLLBACK TO"))
-            && self.beside(session).all(|other| expected[other].waits() || !self.postgres.waits_for(session, other))
     }
 
     /// Whether a session's statement may have met a lock of a transaction with a restart.
