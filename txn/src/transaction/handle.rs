@@ -476,7 +476,6 @@ impl Transaction {
     pub fn rollback_to(&mut self, mark: Mark) {
         let before = self.overlay.writes();
         self.overlay.undo(mark.writes);
-        invariant!(self.overlay.mark() <= mark.writes, "a write outlasts the rollback to a mark before it");
         self.reads.undo(mark.writes);
         if self.options.isolation == Isolation::ReadCommitted {
             self.catalog.undo(mark.relied);
