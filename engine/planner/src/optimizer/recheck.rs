@@ -114,10 +114,8 @@ impl Planner {
             }
             Rel::Join { left, right, kind, on, .. } => self.add_join(steps, (left, right), *kind, on)?,
             // A row keeps its place in the order.
-            Rel::Sort { input, .. } | Rel::Limit { input, .. } | Rel::ExtendSet { input, .. } => {
-                if is_marked(input) {
-                    self.add_steps(steps, input)?;
-                }
+            Rel::Sort { input, .. } | Rel::Limit { input, .. } | Rel::ExtendSet { input, .. } if is_marked(input) => {
+                self.add_steps(steps, input)?;
             }
             _ => {}
         }

@@ -428,8 +428,8 @@ impl Node {
             "Parts of commits that are undecided and silent for a second.",
             in_doubt as f64,
         );
-        all.add_ranges(&readings);
         all.add_admission(inner.running.client.admission());
+        all.add_ranges(&readings);
         all.add_health(inner);
         all.add_work(inner);
         all.add_machine(&readings);

@@ -209,16 +209,18 @@ impl Prober {
         let mut former = std::mem::take(&mut state.links);
         let link = |(PeerId(id), _)| (NodeId(id), former.remove(&NodeId(id)).unwrap_or_default());
         state.links = known.into_iter().map(link).collect();
-        state.pauses.add(now, now.saturating_duration_since(due));
-        self.measure(state, now);
+        self.measure(state, now.saturating_duration_since(due), now);
         state.diagnosis = Arc::new(state.history.diagnose(&reports(&state.links, (self.node, &state.own), now), now));
         state.own.accused = state.diagnosis.sick();
         self.set_routes(state, now);
         state.due(self.node, now)
     }
 
-    fn measure(&self, state: &mut State, now: Instant) {
-        let (synced, hang) = (self.store.syncs(), self.store.check_hang(now.into_std()));
+    /// Renews this node's own report in a round that has begun late by `pause`.
+    fn measure(&self, state: &mut State, pause: Duration, now: Instant) {
+        state.pauses.add(now, pause);
+        // The store has stood still with the whole process, which is not the fault of its disk.
+        let (synced, hang) = (self.store.syncs(), self.store.check_hang(now.into_std()).saturating_sub(pause));
         let lately = synced.since(&std::mem::replace(&mut state.synced, synced.clone()));
         let mean = u32::try_from(lately.count()).ok().and_then(|count| lately.sum().checked_div(count));
         if let Some(mean) = mean {
