@@ -197,8 +197,10 @@ mod tests {
         world.start(LAGGARD).await.unwrap();
         sleep(MINUTE / 6).await;
         assert_eq!(ask(&world, LAGGARD, "SELECT count(*) FROM t").await[0][0].int(), 0, "no node that runs can know");
-        // A log entry from the lagging node would reveal the loss too, but an image would not.
-        world.network().set(LAGGARD as u64 + 1, WITNESS as u64 + 1, |weather| weather.cut = true);
+        // A log entry from the lagging node would reveal the loss too, but an image would not. The copy would relay it.
+        for other in [WITNESS, COPY] {
+            world.network().set(LAGGARD as u64 + 1, other as u64 + 1, |weather| weather.cut = true);
+        }
         world.start(WITNESS).await.unwrap();
         // A process ends as soon as this returns, so the copy must have had its answer by then.
         tokio::time::timeout(MINUTE / 6, world.running(WITNESS).unwrap().0.failed()).await.unwrap();
