@@ -77,7 +77,7 @@ fn a_follower_whose_fsync_fails_acknowledges_nothing() {
     let is_acknowledged = async |world: &World, db: Database| {
         let open = db.begin().await.unwrap();
         open.execute("UPDATE t SET b = 3 WHERE a = 1", ()).await.unwrap();
-        world.network().set(1, 3, |weather| weather.cut = true);
+        (1..=2).for_each(|from| world.network().set(from, 3, |weather| weather.cut = true));
         world.disk(1).set(|trouble| trouble.fsync_fails = true);
         timeout(Duration::from_secs(1), open.commit()).await.is_ok_and(|committed| committed.is_ok())
     };
