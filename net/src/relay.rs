@@ -19,7 +19,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use futures::future::{BoxFuture, Either, select};
-use tokio::sync::watch;
+use parking_lot::RwLock;
+use tokio::sync::Notify;
 
 use crate::transport::{ChunkSource, Handler, Message, NetError, PeerId, Priority, Transport, Versions};
 
@@ -54,8 +55,10 @@ pub enum Route {
 /// Sends over another transport, by the route that is set for each peer.
 pub struct Relay {
     direct: Arc<dyn Transport>,
-    /// The routes that are not direct.
-    routes: watch::Sender<BTreeMap<PeerId, Route>>,
+    /// The routes that are not direct. Held for one lookup or change.
+    routes: RwLock<BTreeMap<PeerId, Route>>,
+    /// Signals a change of the routes. A `watch` channel would wake the calls in a random order, which no seed could replay.
+    changed: Notify,
     /// Weak, because the handler leads back here.
     handler: OnceLock<Weak<dyn Handler>>,
 }
@@ -64,7 +67,7 @@ impl Relay {
     /// A relay whose routes are all direct.
     #[must_use]
     pub fn new(direct: Arc<dyn Transport>) -> Arc<Relay> {
-        Arc::new(Relay { direct, routes: watch::Sender::default(), handler: OnceLock::new() })
+        Arc::new(Relay { direct, routes: RwLock::default(), changed: Notify::new(), handler: OnceLock::new() })
     }
 
     /// The handler to give to the direct transport. It passes on what is meant for others, and leaves the rest to `handler`.
@@ -86,13 +89,16 @@ impl Relay {
     /// The present route to a peer.
     #[must_use]
     pub fn route(&self, peer: PeerId) -> Route {
-        self.routes.borrow().get(&peer).copied().unwrap_or_default()
+        self.routes.read().get(&peer).copied().unwrap_or_default()
     }
 
     /// Replaces all routes; those that are not given are direct. Calls on a route that is given up end as lost.
     pub fn set_routes(&self, mut routes: BTreeMap<PeerId, Route>) {
         routes.retain(|_, route| *route != Route::Direct);
-        self.routes.send_if_modified(|former| std::mem::replace(former, routes) != *former);
+        if *self.routes.read() != routes {
+            *self.routes.write() = routes;
+            self.changed.notify_waiters();
+        }
     }
 
     /// Calls a peer through `third`, whatever its route is.
@@ -124,8 +130,15 @@ impl Relay {
         taken: Route,
         work: impl Future<Output = Result<Bytes, NetError>>,
     ) -> Result<Bytes, NetError> {
-        let mut routes = self.routes.subscribe();
-        let replaced = async { drop(routes.wait_for(|routes| routes.get(&to).is_some_and(|it| *it != taken)).await) };
+        let replaced = async {
+            loop {
+                let changed = self.changed.notified();
+                if ![Route::Direct, taken].contains(&self.route(to)) {
+                    return;
+                }
+                changed.await;
+            }
+        };
         match select(pin!(work), pin!(replaced)).await {
             Either::Left((answer, _)) => answer,
             Either::Right(_) => Err(NetError::Lost { peer: to }),
