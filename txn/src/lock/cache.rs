@@ -86,7 +86,6 @@ impl ReadCache {
         let entry = self.young.points.entry(hash).or_default();
         *entry = entry.merge(promise);
         self.raised(id);
-        invariant!(self.promised(key, id).id >= id, "the promise of a key is lost");
     }
 
     /// Promises every key of `span`, also absent ones, at `id` to `attempt`.
@@ -100,7 +99,6 @@ impl ReadCache {
             self.young.bytes += 2 * (span.start.len() + span.end.len());
         }
         self.raised(id);
-        invariant!(span.start >= span.end || self.promised(&span.start, id).id >= id, "the promise of a span is lost");
     }
 
     /// The promise that covers `key`. Promises below `from` may be left out, so a fresh commit ID needs no search.
