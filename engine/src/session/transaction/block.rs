@@ -167,7 +167,8 @@ impl Session {
     /// Aborts the attempt but keeps its age, so that the next one starts over.
     pub(in crate::session) async fn drop_attempt(&mut self) {
         let Some(block) = &mut self.block else { return };
-        if let Some(mut txn) = block.txn.take() {
+        // Borrowed, since a move out of the option would make the future hold the transaction twice.
+        if let Some(txn) = &mut block.txn.take() {
             block.start = Some(txn.start_id());
             txn.rollback().await;
         }
@@ -297,8 +298,9 @@ impl Session {
         let protocol = self.settings.derived().commit_protocol;
         let Some(block) = &mut self.block else { return Ok(()) };
         let has_writes = block.txn.as_ref().is_some_and(Transaction::has_writes);
-        let result = match block.txn.take() {
-            Some(mut txn) => {
+        // Borrowed as in `drop_attempt`: this future is part of every statement's.
+        let result = match &mut block.txn.take() {
+            Some(txn) => {
                 block.start = Some(txn.start_id());
                 txn.set_commit_protocol(protocol);
                 let (read_id, view) = (txn.read_id(), block.view.take().unwrap_or_default());
