@@ -47,7 +47,7 @@ pub enum Reason {
     Size,
     /// One of its ranges may soon be out of reach.
     Suspicious(RangeId, Suspicion),
-    /// Readers or other writers refused its commit ID repeatedly; or once, if it relies on its row locks.
+    /// Readers or other writers refused its commit ID repeatedly; or once, if it must prove that it has kept its row locks.
     Pushed,
     /// An earlier attempt met a range that had been split or moved.
     Moved,

@@ -1,5 +1,6 @@
 //! Rows that are locked only to keep others out of rows elsewhere, at READ COMMITTED: the client that holds a door
-//! reads what is in its room, and writes one more. Two behind one door lose an increment.
+//! reads what is in its room, and writes one more. Two behind one door lose an increment. Some lock the door by writing it, so
+//! that their commit spans two ranges.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -18,7 +19,11 @@ pub struct Doors {
 }
 
 async fn enter(client: &mut Client, id: i64, stays: Duration) -> Result<(), TargetError> {
-    client.query(&format!("SELECT id FROM door WHERE id = {id} FOR UPDATE")).await?;
+    let lock = match client.rng.random_bool(0.5) {
+        true => format!("SELECT id FROM door WHERE id = {id} FOR UPDATE"),
+        false => format!("UPDATE door SET open = open + 1 WHERE id = {id}"),
+    };
+    client.query(&lock).await?;
     let rows = client.query(&format!("SELECT value FROM room WHERE id = {id}")).await?;
     tokio::time::sleep(stays).await;
     client.query(&format!("UPDATE room SET value = {} WHERE id = {id}", rows[0][0].int() + 1)).await.map(drop)
@@ -56,7 +61,8 @@ impl Workload for Doors {
     }
 
     async fn split(&self, target: &dyn Target, node: usize, at: u64) {
-        split_at(target, node, "door", 1 + i64::try_from(at).unwrap_or(0) % DOORS).await;
+        let table = if (at / DOORS as u64).is_multiple_of(2) { "door" } else { "room" };
+        split_at(target, node, table, 1 + i64::try_from(at).unwrap_or(0) % DOORS).await;
     }
 
     fn query(&self) -> &'static str {

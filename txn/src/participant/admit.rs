@@ -350,7 +350,7 @@ impl State {
         match self.intents.foreign(key, prepare.own()).filter(|holder| over == Over::Applied || !holder.is_early) {
             Some(holder) if holder.state.is_decided() => unresolved.push(key.to_vec()),
             Some(holder) => return Err(intent_block(key, holder, patience)),
-            // A vote replaces its transaction's lock, so another transaction may have been granted the lock since.
+            // An earlier vote outlives its lock in a change of leader, so another transaction may have been granted that since.
             None if self.locks.keeps_out(key, prepare.meta.start, is_deletion)
                 && !self.intents.own(key, prepare.own()) =>
             {

@@ -18,7 +18,7 @@ use super::service::{Halt, Participant};
 use super::state::State;
 use super::wait::Waiting;
 use crate::TxnId;
-use crate::api::{Blob, KeepLocks, LockClass, LockWait, Read, ReadResult, Reply, TxnMeta};
+use crate::api::{Blob, KeepLocks, LockClass, LockWait, Read, ReadResult, RegisterState, Reply, TxnMeta};
 use crate::lock::{Grant, KeyUse, LockSpec, is_of_table};
 use crate::mvcc::{self, Unresolved, Version, Versions};
 use quorate_storage::Span;
@@ -52,6 +52,8 @@ struct Locker<'a> {
     skipped: BTreeSet<Vec<u8>>,
     /// Whether it had to wait for a lock.
     waited: bool,
+    /// Whether it has waited its [`MOMENT`] for the commit of a lock's holder.
+    has_paused: bool,
     /// The grant of the attempt's locks, if it has any.
     grant: Option<Grant>,
     /// The greatest ID at which a former holder of these locks may have committed, if that is above S.
@@ -80,7 +82,9 @@ impl Participant {
         let page = if wait == LockWait::SkipLocked { self.first_page(meta, reads)? } else { None };
         let reads = page.as_ref().map_or(reads.as_slice(), |(page, _)| std::slice::from_ref(page));
         let (locked, skipped) = (BTreeSet::new(), BTreeSet::new());
-        let mut locker = Locker { meta, reads, lock, after, wait, order, locked, skipped, waited: false, grant: held };
+        let (waited, has_paused) = (false, false);
+        let mut locker =
+            Locker { meta, reads, lock, after, wait, order, locked, skipped, waited, has_paused, grant: held };
         for read in reads {
             if let Read::Get { key } = read {
                 self.lock_key(view, &mut locker, key).await?;
@@ -167,6 +171,10 @@ impl Participant {
     async fn lock_key(&self, view: &ReplicaView, locker: &mut Locker<'_>, key: &[u8]) -> Result<bool, Halt> {
         let owner = locker.meta.owner();
         let is_instant = locker.lock.terms.keep == KeepLocks::Nothing;
+        if locker.wait != LockWait::Wait && !locker.has_paused {
+            let committed = self.runtime.timeout(MOMENT, self.await_committers(locker, key)).await;
+            locker.has_paused = committed.transpose()?.is_none();
+        }
         let waiting = {
             let mut state = self.state.lock();
             if state.frozen {
@@ -197,6 +205,18 @@ impl Participant {
             locker.release(&mut state, &[key]);
         }
         locker.got(&mut state, key)
+    }
+
+    /// Waits while a lock on `key` stops the request, and its holder has voted in this range.
+    async fn await_committers(&self, locker: &Locker<'_>, key: &[u8]) -> Result<(), Halt> {
+        loop {
+            let waiting = {
+                let mut state = self.state.lock();
+                let Some(written) = locker.written_by_committer(&state, key) else { return Ok(()) };
+                Waiting::new(self, state.wait_on(written, None))
+            };
+            waiting.woken().await?;
+        }
     }
 
     /// Reads the newest state once no write to it is in flight, and promises it at the ID where it is valid.
@@ -329,6 +349,17 @@ impl Locker<'_> {
             let wakes = state.locks.release_taken(self.meta.attempt, self.order, keys);
             state.deliver(wakes);
         }
+    }
+
+    /// If the request would wait for `key`: a key with an intent of one of its holders, whose commit is about to be decided.
+    fn written_by_committer(&self, state: &State, key: &[u8]) -> Option<Vec<u8>> {
+        if state.intents.is_empty() || !state.locks.would_wait(key, self.meta.owner(), self.lock) {
+            return None;
+        }
+        let span = Span::point(key);
+        let is_holder = |start| state.locks.within(&span).any(|(_, holder, _)| holder == start);
+        let mut voters = state.intents.holders().filter(|it| it.state != RegisterState::Pending && !it.detached);
+        voters.find(|it| !it.state.is_decided() && is_holder(it.start))?.keys.first().map(<[u8]>::to_vec)
     }
 
     /// Confirms an inserter's locks on the keys that are free. False if a deletion has passed one since it was read.

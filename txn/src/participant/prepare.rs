@@ -11,8 +11,9 @@
 //! one ABORTED and rewrites the intents, under the latches of both records. An attempt that is refused because of a
 //! promise claims its keys for a moment, so that a later promise does not refuse the next attempt too.
 //!
-//! A vote replaces the row locks on its keys. A transaction that relies on those locks supersedes the vote by
-//! CanCommit, which is refused if recovery has aborted the vote: others may have held the rows since.
+//! Row locks stay until a commit is decided, so a transaction still has them if it needs another attempt. Leaders before cluster
+//! version 6 free them with the vote. A transaction that relies on its locks then supersedes the vote by CanCommit, which is
+//! refused if recovery has aborted the vote: others may have held the rows since.
 //!
 //! A refusal because of a promise is permanent only once this leadership was confirmed after the promise: every later
 //! leader's floor is then above it. Otherwise another leader might still accept a copy of the same prepare.
@@ -200,9 +201,8 @@ impl Participant {
         }
     }
 
-    /// Proposes an attempt's intents. Once they are in the engine they are indexed, and a vote releases the volatile
-    /// locks on their keys. Locks on other keys stay until the decision: their waiters may read what this transaction
-    /// has yet to commit.
+    /// Proposes an attempt's intents, and indexes them once they are in the engine. The vote of a detached attempt frees the locks
+    /// on their keys, which would burden every split and hand-over for as long as it is prepared.
     pub(super) async fn propose_holder(
         self: &Arc<Self>,
         entry: Entry,
@@ -217,7 +217,7 @@ impl Participant {
             let is_free =
                 |key| state.intents.foreign(key, [holder.record.attempt; 2]).is_none_or(|it| it.state.is_decided());
             invariant!(holder.keys.single().all(is_free), "two undecided attempts have an intent on one key");
-            if holder.state == RegisterState::Prepared {
+            if holder.state == RegisterState::Prepared && (holder.detached || planted("vote-frees-locks")) {
                 for keys in holder.keys.slices() {
                     state.unlock_keys(holder.record.attempt, keys);
                 }

@@ -10,7 +10,7 @@
 //!                              THREE-PHASE  what is too large for a vote (`large`) ─► CanCommit ...
 //! ```
 //! If a range is split between grouping and committing, the attempt is made ABORTED and the same writes are regrouped
-//! as a new attempt. One token ([`crate::token`]) covers all attempts.
+//! as a new attempt. One token ([`crate::token`]) covers all attempts, and the transaction keeps its locks through them.
 //!
 //! Invariant: the requests of one attempt differ in nothing but C.
 
@@ -113,16 +113,18 @@ impl Transaction {
         self.drawn.take_if(|_| !self.named.holdings().is_empty());
         let mut past = Past { above: self.read_id.max(self.former_holder), ..Past::default() };
         let mut refused: Option<Refused> = None;
+        // A leader of an older release frees the lock on a key when it votes for a write of it.
+        let relies_on_votes = !self.has_lock_rules() && self.keeps_out && self.relies_on_locks();
         for _ in 0..MOST_ATTEMPTS {
             self.observe_attempt()?;
             let (mut parts, outside) = self.cut().await?;
             parts.iter().for_each(|part| self.note_use(&part.route, true));
             let participants = parts.len();
-            let way = self.way(&parts, past);
+            let way = self.way(&parts, past, relies_on_votes);
             let is_useless =
                 |refused: &mut Refused| way == Way::One || !refused.is_of(parts.iter().map(Part::part_key));
-            if refused.take_if(is_useless).is_some() {
-                self.give_up_votes()?;
+            if refused.take_if(is_useless).is_some() && relies_on_votes {
+                return Err(Error::Retry(RetryReason::LocksLost));
             }
             for part in &mut parts {
                 part.supersedes = refused.as_ref().map(Refused::attempt);
@@ -159,21 +161,12 @@ impl Transaction {
                 }
                 Decision::Aborted(Abort::Moved) => past.moved = true,
                 Decision::Aborted(Abort::TooMuch) => past.large = true,
-                Decision::Aborted(Abort::Slow) if self.needs_locks() => {
-                    return Err(Error::Retry(RetryReason::TimedOut));
-                }
-                // Heartbeats list the next attempt under its own name only if it inherits no locks from this one.
-                Decision::Aborted(Abort::Slow) => self.release().await,
+                Decision::Aborted(Abort::Slow) => {}
                 Decision::Aborted(Abort::Pushed { above }) => past.pushed(way == Way::One, above),
             }
             refused = left;
-            if way != Way::One && refused.is_none() {
-                self.give_up_votes()?;
-            }
-            if let Way::ThreePhase(_) = way {
-                // Chunks of its intents may remain, and recovery leaves them alone while the attempt is announced as
-                // active.
-                self.release().await;
+            if relies_on_votes && way != Way::One && refused.is_none() {
+                return Err(Error::Retry(RetryReason::LocksLost));
             }
             self.become_attempt(self.client.next_attempt(self.attempt.birth));
         }
@@ -181,15 +174,8 @@ impl Transaction {
     }
 
     /// Whether the transaction relies on its locks: below SERIALIZABLE, where not everything that it has read is validated.
-    fn needs_locks(&self) -> bool {
-        self.keeps_out && self.options.isolation != Isolation::Serializable && self.holdings().next().is_some()
-    }
-
-    /// Fails if the transaction relies on its locks: votes have replaced some of them, and no attempt will supersede
-    /// those votes. No leader has logged the loss of these locks, so none may be reclaimed either.
-    fn give_up_votes(&mut self) -> Result<()> {
-        self.taken.give_up();
-        if self.needs_locks() { Err(Error::Retry(RetryReason::LocksLost)) } else { Ok(()) }
+    pub(super) fn relies_on_locks(&self) -> bool {
+        self.options.isolation != Isolation::Serializable && self.holdings().next().is_some()
     }
 
     /// Tells the observer, if there is one, what this attempt is about to write.
@@ -203,7 +189,7 @@ impl Transaction {
         Ok(())
     }
 
-    fn way(&self, parts: &[Part], past: Past) -> Way {
+    fn way(&self, parts: &[Part], past: Past, relies_on_votes: bool) -> Way {
         let load = |part: &Part| Load { range: part.route.descriptor.id, keys: part.keys, bytes: part.bytes };
         let loads: Vec<Load> = parts.iter().map(load).collect();
         let suspicion =
@@ -211,9 +197,8 @@ impl Transaction {
         match choose(&loads, past, self.protocol, self.changes_catalog, suspicion) {
             // On path FAST, participants would begin recovery before the extended time-out expires.
             Way::Fast if self.patience(parts).is_extended() => Way::ThreePhase(Reason::Size),
-            // The first votes have replaced its locks. CanCommit checks that those votes still stand, and cannot be
-            // pushed again.
-            Way::Fast if past.pushes > 0 && self.needs_locks() || self.is_reclaiming => Way::ThreePhase(Reason::Pushed),
+            // CanCommit checks that the first votes still stand, and cannot be pushed again.
+            Way::Fast if past.pushes > 0 && relies_on_votes || self.is_reclaiming => Way::ThreePhase(Reason::Pushed),
             way => way,
         }
     }

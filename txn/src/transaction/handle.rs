@@ -144,9 +144,11 @@ pub struct Transaction {
     pub(super) former_holder: TxnId,
     /// The terms of the running request for locks.
     pub(super) terms: LockTerms,
-    /// The attempt under which the locks were taken, or intents are written in chunks; the node's heartbeats list it.
-    /// It keeps the locks when a pushed commit needs another attempt, so that no other writer gets in between.
+    /// The attempt under which the locks were taken; the node's heartbeats list it. It keeps them through all attempts to
+    /// commit, so that no other transaction gets in between.
     pub(super) locker: Option<Attempt>,
+    /// Whether the heartbeats list the running attempt as well, because it takes long to write its intents.
+    pub(super) is_laying: bool,
     pub(super) named: Named,
     pub(super) finished: bool,
     /// The record that an observer receives at the end.
@@ -211,6 +213,7 @@ impl Transaction {
             former_holder: TxnId(0),
             terms: LockTerms::ORDINARY,
             locker: None,
+            is_laying: false,
             named: Named::default(),
             finished: false,
             watch,
@@ -279,6 +282,7 @@ impl Transaction {
     pub(super) fn become_attempt(&mut self, attempt: Attempt) {
         if attempt != self.attempt {
             invariant!(attempt.counter > self.attempt.counter, "an attempt is used again");
+            self.end_laying();
             self.attempt = attempt;
             self.client.open().goes_on(self.first, attempt);
         }

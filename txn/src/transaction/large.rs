@@ -12,7 +12,6 @@
 use super::client::Client;
 use super::cut::{Part, WRITE_OVERHEAD};
 use super::handle::Transaction;
-use super::options::Isolation;
 use super::overlay::WriteRef;
 use super::window::{LARGEST_BLOCK, Window};
 use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request, ReservedSpan, Write};
@@ -151,8 +150,8 @@ impl Transaction {
                 .collect(),
         };
         let takes_long = detached.is_some() || shape.is_announced() || parts.iter().any(|part| part.is_large);
-        if takes_long && self.locker.is_none() {
-            self.locker = Some(self.attempt);
+        if takes_long && self.locker != Some(self.attempt) {
+            self.is_laying = true;
             self.client.begin_laying(self.attempt);
         }
         self.progress().begin(parts.iter().filter(|part| part.is_large).map(|part| part.keys).sum());
@@ -171,8 +170,7 @@ impl Transaction {
         let locks =
             self.holdings().map(|(span, holding)| (span.clone(), holding)).chain(self.named.holdings()).collect();
         let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.relied() });
-        let relies =
-            self.is_reclaiming || self.options.isolation != Isolation::Serializable && self.holdings().next().is_some();
+        let relies = self.is_reclaiming || self.relies_on_locks();
         let plan = Plan::new(self.meta(), (prepares, arbiter), outside, catalog, shape)
             .holding(locks, self.former_holder)
             .reclaiming(self.taken.take(), relies);

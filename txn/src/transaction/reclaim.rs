@@ -78,7 +78,7 @@ impl Transaction {
         Ok(())
     }
 
-    /// Whether the votes for `parts` may take as long as an election. Giving them up would end the locks that they have replaced.
+    /// Whether the votes for `parts` may take as long as an election, after which the transaction can reclaim its locks.
     ///
     /// On path FAST that costs nothing, since an abort needs the missing range too. In three phases it keeps the other ranges' keys
     /// blocked, which is worth it only for a client that does not retry. The votes of a pushed attempt may be in a cycle of waits, which

@@ -21,8 +21,16 @@ impl Transaction {
         }
     }
 
+    /// Removes the running attempt from the gateway's heartbeats, so that ranges may recover what is left of its intents.
+    pub(super) fn end_laying(&mut self) {
+        if std::mem::take(&mut self.is_laying) {
+            self.client.end_locking(self.attempt);
+        }
+    }
+
     /// Removes the transaction from the gateway's heartbeats. Returns the attempt that held the locks.
     fn no_longer_locking(&mut self) -> Attempt {
+        self.end_laying();
         let Some(locker) = self.locker.take() else { return self.attempt };
         self.client.end_locking(locker);
         locker

@@ -15,8 +15,13 @@ pub(super) const BUGS: &[Mutation] = &[
     },
     Mutation {
         name: "aborted-vote-superseded",
-        what: "a pushed transaction commits although recovery has aborted the vote that had replaced its row locks",
-        finder: Finder::Test("locks_end_with_the_vote_that_replaced_them"),
+        what: "a pushed transaction commits although recovery has aborted the vote with which an older leader frees its row locks",
+        finder: Finder::Test("beside_older_leaders_locks_end_with_their_vote"),
+    },
+    Mutation {
+        name: "vote-frees-locks",
+        what: "a rival gets a row lock between two attempts of its holder to commit",
+        finder: Finder::Test("locks_outlast_an_attempt_that_met_a_split"),
     },
     Mutation {
         name: "former-holder-forgotten",

@@ -123,7 +123,7 @@ async fn a_locking_scan_locks_what_it_finds_and_leaves_out_what_others_hold() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_vote_keeps_the_locks_of_rows_that_it_does_not_write() {
+async fn locks_outlast_a_vote_and_its_abort() {
     let world = World::new(1).await;
     let (first, second, third) = (world.begin(1), world.begin(2), world.begin(3));
     for key in [0x20, 0x21] {
@@ -137,12 +137,12 @@ async fn a_vote_keeps_the_locks_of_rows_that_it_does_not_write() {
     world.pause(500).await;
     let holder = |wait: &crate::deadlock::Wait| (wait.waiter, wait.holder);
     let waits: Vec<_> = world.nodes[0].participants.waits().iter().map(holder).collect();
-    assert_eq!(waits, [(second.owner(), first.attempt)], "an intent takes the place of the other lock");
+    assert_eq!(waits, [(second.owner(), first.attempt), (third.owner(), first.attempt)]);
     world.ask(LEFT, do_abort).await;
-    assert_eq!(other.await.unwrap(), rows(None, None));
-    assert!(!waiting.is_finished(), "the transaction may go on as another attempt");
+    world.pause(100).await;
+    assert!(!waiting.is_finished() && !other.is_finished(), "the transaction may go on as another attempt");
     assert_eq!(world.ask(LEFT, Request::Unlock { attempt: first.attempt }).await, Reply::Ok);
-    assert_eq!(waiting.await.unwrap(), rows(None, None));
+    assert_eq!([waiting.await.unwrap(), other.await.unwrap()], [rows(None, None), rows(None, None)]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -26,7 +26,12 @@ fn refused_spared() {
 
 #[test]
 fn aborted_vote_superseded() {
-    assert_noticed("aborted-vote-superseded", votes::locks_end_with_the_vote_that_replaced_them);
+    assert_noticed("aborted-vote-superseded", votes::beside_older_leaders_locks_end_with_their_vote);
+}
+
+#[test]
+fn vote_frees_locks() {
+    assert_noticed("vote-frees-locks", votes::locks_outlast_an_attempt_that_met_a_split);
 }
 
 #[test]

@@ -1,9 +1,13 @@
 //! Votes of an attempt that has failed, while its transaction goes on with another.
 
 use super::world::{World, key};
+use crate::api::Reply;
+use crate::error::Result;
 use crate::{
-    CommitPath, CommitProtocol, Error, Isolation, LockMode, LockWait, Reason, RetryReason, Transaction, TxnOptions,
+    CommitPath, CommitProtocol, Detach, Error, Isolation, LockMode, LockWait, Reason, RetryReason, Transaction,
+    TxnOptions,
 };
+use bytes::Bytes;
 use std::time::Duration;
 
 const LOCK: Option<(LockMode, LockWait)> = Some((LockMode::Update, LockWait::Wait));
@@ -55,9 +59,61 @@ pub(super) async fn a_circle_of_waits_over_the_votes_of_a_pushed_attempt_ends() 
     assert_eq!([world.value(&voted).await, world.value(&outside).await], [None, Some("new".into())]);
 }
 
+/// Locks a row on behalf of another transaction, and returns its value.
+async fn next_holder(world: &World, key: &[u8], wait: LockWait) -> Result<Option<Bytes>> {
+    world.runtime.sleep(Duration::from_millis(5)).await;
+    let mut other = world.begin().await;
+    let value = other.get(key, Some((LockMode::Update, wait))).await?;
+    other.commit().await.map(|_| value)
+}
+
+/// Splits the second user range without the knowledge of the first node.
+async fn split_unnoticed(world: &World) {
+    assert_eq!(world.clients[2].router().split(&key(1, "a"), false).await.unwrap().0, Reply::Ok);
+}
+
 #[tokio::test(start_paused = true)]
-async fn a_transaction_that_relies_on_locks_is_pushed_once_at_most() {
-    let world = World::with_all_ranges_apart(29).await;
+pub(super) async fn locks_outlast_an_attempt_that_met_a_split() {
+    for protocol in [CommitProtocol::Auto, CommitProtocol::ThreePhase] {
+        let world = World::with_all_ranges_apart(32).await;
+        let keys = [key(0, "a"), key(1, "b")];
+        let mut txn = relying_on_a_lock(&world, &keys).await;
+        let first = txn.meta().attempt;
+        txn.set_commit_protocol(protocol);
+        split_unnoticed(&world).await;
+        world.delay_votes(3, DELAY);
+        let (committed, seen) = tokio::join!(txn.commit(), next_holder(&world, &keys[0], LockWait::Wait));
+        assert_eq!((committed.err(), seen), (None, Ok(Some("new".into()))));
+        assert_ne!(txn.meta().attempt, first);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_split_does_not_keep_a_holder_from_being_prepared() {
+    let world = World::with_all_ranges_apart(33).await;
+    let keys = [key(0, "a"), key(1, "b")];
+    let mut txn = relying_on_a_lock(&world, &keys).await;
+    split_unnoticed(&world).await;
+    assert!(matches!(txn.detach(b"\x03bx", Vec::new()).await, Ok(Detach::Prepared(_))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn nowait_waits_a_moment_for_a_holder_that_is_committing() {
+    let world = World::with_all_ranges_apart(35).await;
+    let (keys, unwritten) = ([key(0, "a"), key(1, "b")], key(0, "c"));
+    for (delay, is_granted) in [(DELAY / 10, true), (DELAY, false)] {
+        let mut txn = relying_on_a_lock(&world, &keys).await;
+        txn.get(&unwritten, LOCK).await.unwrap();
+        world.delay_votes(3, delay);
+        let [first, second] = [&keys[0], &unwritten].map(|key| next_holder(&world, key, LockWait::NoWait));
+        let (committed, first, second) = tokio::join!(txn.commit(), first, second);
+        assert_eq!([committed.is_ok(), first.is_ok(), second.is_ok()], [true, is_granted, is_granted]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn beside_older_leaders_a_transaction_that_relies_on_locks_is_pushed_once_at_most() {
+    let world = World::apart_at_version(29, 5).await;
     let keys = [key(0, "a"), key(1, "b")];
     let mut txn = relying_on_a_lock(&world, &keys).await;
     world.delay_votes(3, DELAY);
@@ -66,23 +122,20 @@ async fn a_transaction_that_relies_on_locks_is_pushed_once_at_most() {
 }
 
 #[tokio::test(start_paused = true)]
-pub(super) async fn locks_end_with_the_vote_that_replaced_them() {
-    let world = World::with_all_ranges_apart(30).await;
+pub(super) async fn beside_older_leaders_locks_end_with_their_vote() {
+    let world = World::apart_at_version(30, 5).await;
     let keys = [key(0, "a"), key(1, "b")];
     let mut txn = relying_on_a_lock(&world, &keys).await;
     let first = txn.meta().attempt;
     world.delay_votes(3, DELAY);
-    let recover_and_lock = async {
+    let recover = async {
         push(&world, &keys[1]).await;
         // The first attempt has voted on this node; the second is late.
         world.delay_votes(2, 3 * DELAY);
         world.runtime.sleep(DELAY).await;
         world.clients[0].coordinator().terminate(first, &keys, &[]).await.unwrap();
-        let mut other = world.begin().await;
-        assert_eq!(other.get(&keys[0], LOCK).await, Ok(None));
-        other.commit().await.unwrap();
     };
-    let (committed, ()) = tokio::join!(txn.commit(), recover_and_lock);
+    let (committed, ()) = tokio::join!(txn.commit(), recover);
     assert_eq!(committed.err(), Some(Error::Retry(RetryReason::Aborted)));
     assert_eq!(world.value(&keys[1]).await, None);
 }

@@ -15,6 +15,7 @@ use quorate_storage::engine::MemoryEngine;
 use quorate_storage::log::MemoryLog;
 use quorate_storage::store::driver::{self, Inbox};
 use quorate_storage::store::{Applier, Event, Opened, RaftMessage, Store, StoreSettings};
+use quorate_storage::version::{ClusterVersion, NEWEST};
 use quorate_storage::{
     NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span, StoreHandle, codec,
 };
@@ -124,17 +125,22 @@ fn ranges(nodes: u64, apart: u64) -> Vec<RangeDescriptor> {
 impl World {
     /// `nodes` nodes, all ranges on each, all of them led.
     pub async fn new(seed: u64, nodes: u64) -> World {
-        World::form(seed, nodes, 0).await
+        World::form(seed, nodes, 0, NEWEST).await
     }
 
     /// `nodes` nodes that hold all ranges but the last, and one behind them that holds that one alone.
     pub async fn with_a_range_apart(seed: u64, nodes: u64) -> World {
-        World::form(seed, nodes, 1).await
+        World::form(seed, nodes, 1, NEWEST).await
     }
 
     /// A node with the system ranges, and behind it one for each user range.
     pub async fn with_all_ranges_apart(seed: u64) -> World {
-        World::form(seed, 1, 3).await
+        World::apart_at_version(seed, NEWEST).await
+    }
+
+    /// With all ranges apart, at this cluster version.
+    pub async fn apart_at_version(seed: u64, version: u16) -> World {
+        World::form(seed, 1, 3, version).await
     }
 
     /// With all ranges apart: a transaction that writes `name` and more in all user ranges, so much that it is sent in
@@ -210,13 +216,17 @@ impl World {
         }
     }
 
-    async fn form(seed: u64, nodes: u64, apart: u64) -> World {
+    async fn form(seed: u64, nodes: u64, apart: u64, version: u16) -> World {
         let runtime = Runtime::seeded(seed);
         let hub = Hub::new(runtime.clone());
         let all = 1..=nodes + apart;
         let ranges = ranges(nodes, apart);
+        let settings = || {
+            let version = ClusterVersion::new(NEWEST, version, version);
+            StoreSettings { seed, heartbeat_ticks: 2, election_ticks: 20, version, ..StoreSettings::default() }
+        };
         let (clients, receivers): (Vec<_>, _) =
-            all.map(|node| start(&hub, &runtime, NodeId(node), &ranges, seed)).unzip();
+            all.map(|node| start(&hub, &runtime, NodeId(node), &ranges, settings())).unzip();
         // There is no directory that knows them.
         for client in &clients {
             client.router().learn(ranges.clone());
@@ -261,9 +271,14 @@ impl World {
     }
 }
 
-fn start(hub: &Hub, runtime: &Runtime, node: NodeId, ranges: &[RangeDescriptor], seed: u64) -> (Client, Arc<Receiver>) {
+fn start(
+    hub: &Hub,
+    runtime: &Runtime,
+    node: NodeId,
+    ranges: &[RangeDescriptor],
+    settings: StoreSettings,
+) -> (Client, Arc<Receiver>) {
     let engine = Arc::new(MemoryEngine::new());
-    let settings = StoreSettings { seed, heartbeat_ticks: 2, election_ticks: 20, ..StoreSettings::default() };
     let opened = Store::open(node, engine.clone(), Arc::new(MemoryLog::new()), settings).unwrap();
     let Opened { mut store, applier, inbox, handle } = opened;
     let own = |range: &&RangeDescriptor| range.replicas.iter().any(|replica| replica.node == node);
