@@ -10,7 +10,6 @@
 
 use crate::{Attempt, TxnId};
 use quorate_storage::Span;
-use quorate_storage::invariant;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Bound;
 
