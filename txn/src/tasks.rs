@@ -4,15 +4,16 @@
 
 use quorate_net::Runtime;
 use std::future::Future;
-use std::sync::Arc;
-use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 /// Spawns tasks that end with the node. Closing one clone closes all.
 #[derive(Clone, Debug)]
 pub struct Tasks {
     runtime: Runtime,
-    /// True once closed; every running task holds a receiver.
-    closed: Arc<watch::Sender<bool>>,
+    /// It wakes the tasks in a fixed order, which a `watch` channel would not.
+    closed: CancellationToken,
+    running: TaskTracker,
 }
 
 impl Tasks {
@@ -23,37 +24,38 @@ impl Tasks {
 
     /// An empty set of tasks.
     pub fn new(runtime: Runtime) -> Tasks {
-        Tasks { runtime, closed: Arc::new(watch::Sender::new(false)) }
+        Tasks { runtime, closed: CancellationToken::new(), running: TaskTracker::new() }
     }
 
     /// Runs `work` until it ends or the tasks are closed.
     pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
-        let mut closed = self.closed.subscribe();
-        drop(self.runtime.spawn(async move {
-            // Stop whether the sender signals the close or is dropped.
+        let closed = self.closed.clone().cancelled_owned();
+        drop(self.runtime.spawn(self.running.track_future(async move {
             tokio::select! {
                 biased;
                 () = work => {}
-                _ = closed.wait_for(|closed| *closed) => {}
+                () = closed => {}
             }
-        }));
+        })));
     }
 
     /// Whether the node is closing, so that retry loops must stop.
     pub fn is_closed(&self) -> bool {
-        *self.closed.borrow()
+        self.closed.is_cancelled()
     }
 
     /// Cancels all tasks at their current await, and returns when they have ended.
     pub async fn close(&self) {
-        self.closed.send_replace(true);
-        self.closed.closed().await;
+        self.closed.cancel();
+        self.running.close();
+        self.running.wait().await;
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::sync::Arc;
 
     #[tokio::test]
     async fn close_ends_what_waits_for_ever() {
