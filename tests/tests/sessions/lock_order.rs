@@ -118,3 +118,15 @@ fn table_locks_and_schema_changes_wait_for_a_prepared_transaction() {
     };
     assert_eq!(["prepared-gates-unstored", ""].map(|bug| scene(bug, play)), [[""; 4], ["", "55P03", "55P03", "55P03"]]);
 }
+
+#[test]
+fn nowait_does_not_wait_for_a_prepared_writer() {
+    scene("", async |_, mut writer, mut other| {
+        writer.run(&format!("{READ_COMMITTED}; UPDATE t SET n = 1 WHERE id = 1; PREPARE TRANSACTION 'p'")).await;
+        for level in ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"] {
+            other.run(&format!("BEGIN ISOLATION LEVEL {level}; SET LOCAL statement_timeout = '2s'")).await;
+            assert_eq!(other.code("SELECT FROM t WHERE id = 1 FOR UPDATE NOWAIT").await, "55P03", "{level}");
+            other.run("ROLLBACK").await;
+        }
+    });
+}

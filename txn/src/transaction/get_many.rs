@@ -26,6 +26,7 @@ use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::time::Duration;
 
 /// Bytes after which a part of the values of many keys ends, and so does a page of a scan.
 pub const PART_BYTES: usize = 4 << 20;
@@ -154,6 +155,21 @@ impl Transaction {
     #[crate::boxed]
     pub async fn look_at_part(&mut self, keys: &[Vec<u8>], columns: &Columns) -> Result<Vec<Option<Bytes>>> {
         self.read_many(keys, None, columns, false, Values::Part).await
+    }
+
+    /// Whether `key` can be read within `limit`. A prepared transaction that has written it keeps readers waiting until it ends.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    #[crate::boxed]
+    pub async fn is_readable(&mut self, key: &[u8], limit: Duration) -> Result<bool> {
+        let usual = self.lock_timeout.replace(limit);
+        let looked = self.look_at_part(&[key.to_vec()], &Some([].into())).await;
+        self.lock_timeout = usual;
+        match looked {
+            Err(Error::LockTimeout) => Ok(false),
+            other => other.map(|_| true),
+        }
     }
 
     /// The keys enter the read set only if the read `is_noted`.

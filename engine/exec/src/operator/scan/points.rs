@@ -17,6 +17,10 @@ use quorate_net::runtime::boxed;
 use quorate_planner::plan::Scan;
 use quorate_txn::{Columns, Error as TxnError, Isolation, LockWait};
 use quorate_types::error::Result;
+use std::time::Duration;
+
+/// How long NOWAIT tries to read a row whose lock was refused, since the row may be absent or fail the filter.
+const NOWAIT_LOOK: Duration = Duration::from_millis(250);
 
 /// Takes a row, with the position of its key.
 type Sink<'s> = &'s mut (dyn FnMut(usize, Row) + Send);
@@ -68,8 +72,12 @@ async fn lock_first(
     let Some(lock) = scan.lock.filter(|_| is_pure || is_serializable) else { return Ok(None) };
     let wait = if lock.wait == LockWait::Wait && !is_serializable { LockWait::NoWait } else { lock.wait };
     let mark = context.txn.mark();
-    let value = match context.reader().get_columns(key, Some((lock.mode, wait)), &layout.used).await {
-        Err(TxnError::LockNotAvailable { .. }) => return Ok(None),
+    let read = context.reader().get_columns(key, Some((lock.mode, wait)), &layout.used).await;
+    let value = match read {
+        Err(refusal @ TxnError::LockNotAvailable { .. }) => {
+            let is_final = lock.wait == LockWait::NoWait && !context.txn.is_readable(key, NOWAIT_LOOK).await?;
+            return if is_final { Err(refusal.into()) } else { Ok(None) };
+        }
         value => value?,
     };
     let Some(value) = value else {
