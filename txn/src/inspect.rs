@@ -103,10 +103,19 @@ pub(crate) struct Open {
 #[derive(Clone, Debug)]
 struct Working {
     attempt: Attempt,
+    /// The earlier attempt under which it still holds its locks.
+    locker: Option<Attempt>,
     /// Session and statement, if the transaction has reported them.
     at: Option<Arc<Job>>,
     passed: Passed,
     isolation: Isolation,
+}
+
+impl Working {
+    /// The names under which ranges know the transaction.
+    fn attempts(&self) -> impl Iterator<Item = Attempt> {
+        std::iter::once(self.attempt).chain(self.locker)
+    }
 }
 
 impl Open {
@@ -119,14 +128,14 @@ impl Open {
     pub fn begins(&self, first: Attempt, isolation: Isolation) {
         self.transactions.lock().insert(
             (first.birth, first.counter),
-            Working { attempt: first, at: None, passed: Passed::new(), isolation },
+            Working { attempt: first, locker: None, at: None, passed: Passed::new(), isolation },
         );
     }
 
-    /// Records that the transaction continues as `attempt`.
-    pub fn goes_on(&self, first: Attempt, attempt: Attempt) {
+    /// Records that the transaction continues as `attempt`, with the locks of `locker`.
+    pub fn goes_on(&self, first: Attempt, attempt: Attempt, locker: Option<Attempt>) {
         if let Some(working) = self.transactions.lock().get_mut(&(first.birth, first.counter)) {
-            working.attempt = attempt;
+            (working.attempt, working.locker) = (attempt, locker);
         }
     }
 
@@ -168,18 +177,17 @@ impl Open {
     /// The current statements of the transactions that have reported one.
     pub fn list(&self) -> Vec<Work> {
         let all = self.transactions.lock();
-        let work = |working: &Working| {
-            let job = working.at.as_ref()?;
-            Some(Work { attempt: working.attempt, session: job.session, statement: shown_statement(&job.statement) })
-        };
-        all.values().filter_map(work).take(MOST).collect()
+        let named = all.values().filter_map(|working| Some((working, working.at.as_ref()?))).take(MOST);
+        let work =
+            |attempt, job: &Job| Work { attempt, session: job.session, statement: shown_statement(&job.statement) };
+        named.flat_map(|(working, job)| working.attempts().map(move |attempt| work(attempt, job))).collect()
     }
 
     /// Adds the attempts and the gates of the transactions that have named their session.
     pub fn add_sessions(&self, all: &mut Contention) {
         for working in self.transactions.lock().values().take(MOST) {
             let Some(job) = &working.at else { continue };
-            all.sessions.push((working.attempt, job.session));
+            all.sessions.extend(working.attempts().map(|attempt| (attempt, job.session)));
             all.gates.extend(working.passed.iter().map(|gate| (job.session, *gate)));
         }
     }

@@ -153,6 +153,11 @@ impl Plan {
         Plan { taken, ..self }
     }
 
+    /// Gives the list of [`Plan::reclaiming`] back, for the next attempt.
+    pub(crate) fn into_taken(self) -> TakenLocks {
+        self.taken
+    }
+
     /// Adds a commit ID that was allocated together with the attempt's S.
     #[must_use]
     pub fn drawn(self, drawn: Option<CommitIds>) -> Plan {
@@ -183,7 +188,7 @@ impl Coordinator {
     ///
     /// # Errors
     /// [`Error::Ambiguous`] when the deciding quorum cannot be reached.
-    pub(crate) async fn commit(&self, plan: Plan, filler: &dyn Filler, recorder: &Recorder) -> Result<Decision> {
+    pub(crate) async fn commit(&self, plan: &Plan, filler: &dyn Filler, recorder: &Recorder) -> Result<Decision> {
         let votes = match plan.shape.wide {
             true => self.votes_by_node(&plan.prepares, plan.shape.patience, recorder).await,
             false => {
@@ -193,15 +198,15 @@ impl Coordinator {
         let bound = match votes {
             Ok(bound) => bound,
             Err(Refusal::No(abort)) => {
-                self.spread(plan.attempt(), plan.participants, None);
+                self.spread(plan.attempt(), plan.participants.clone(), None);
                 return Ok(Decision::Aborted(abort));
             }
-            Err(Refusal::Open(abort)) => return self.end_plan(&plan, abort, recorder).await,
+            Err(Refusal::Open(abort)) => return self.end_plan(plan, abort, recorder).await,
         };
         self.pause_if_armed(plan.attempt(), &plan.participants).await;
-        match self.complete(&plan, bound, filler, recorder).await {
-            Ok(commit_id) => self.pre_commit(&plan, commit_id, recorder).await,
-            Err(abort) => self.pre_abort(&plan, abort, recorder).await,
+        match self.complete(plan, bound, filler, recorder).await {
+            Ok(commit_id) => self.pre_commit(plan, commit_id, recorder).await,
+            Err(abort) => self.pre_abort(plan, abort, recorder).await,
         }
     }
 

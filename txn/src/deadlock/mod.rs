@@ -16,7 +16,7 @@
 //! Locks are held until their transaction ends, so a cycle with such a stale wait was real, unless one of its
 //! transactions was abandoned meanwhile. In that case another may be refused needlessly, and runs again.
 //!
-//! Only waits for volatile locks can form cycles. An attempt with intents has released its locks, and waits for other
+//! Only waits for volatile locks can form cycles. An attempt with intents requests no more locks, and waits for other
 //! attempts with intents in one direction only (`participant::admit`).
 //!
 //! Invariant: a request is refused only while it waits; one that was granted its lock meanwhile keeps it.

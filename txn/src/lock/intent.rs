@@ -12,6 +12,7 @@
 //! neither, because the entry that resolves all its keys is queued ahead of any writer's. Such holders are many and
 //! short-lived, so they are passed only to readers of their keys.
 
+use super::Owner;
 use super::{KeyRange, Keys, Own, Reservation};
 use crate::api::{RecordKey, RegisterState};
 use crate::commit::Core;
@@ -73,6 +74,11 @@ impl Holder {
             fill_id,
             locked: None,
         }
+    }
+
+    /// The attempt, with the age of its transaction.
+    pub fn owner(&self) -> Owner {
+        Owner { attempt: self.record.attempt, start: self.start }
     }
 
     /// The ID of rows that have to be undone.

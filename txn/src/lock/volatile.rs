@@ -194,6 +194,15 @@ impl LockTable {
         self.attempts.get(&attempt).map(|known| known.grant)
     }
 
+    /// The attempt under which the transaction of `voter` has taken its locks here: that one itself, or an earlier one.
+    pub fn locker_of(&self, voter: Owner) -> Attempt {
+        if voter.attempt <= voter.start.first {
+            return voter.attempt;
+        }
+        let mut known = self.attempts.range(voter.start.first..=voter.attempt).rev();
+        known.find(|(_, known)| known.owner.start == voter.start).map_or(voter.attempt, |(attempt, _)| *attempt)
+    }
+
     /// Whether none of these locks was lost.
     pub fn has(&self, holding: &Holding) -> bool {
         self.grant_of(holding.owner) == Some(holding.grant)

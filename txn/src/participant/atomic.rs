@@ -101,11 +101,11 @@ async fn propose(entries: Vec<(Share, Entry)>) -> Atomic {
         return Atomic::Committed(Vec::new());
     };
     let (mut proposals, mut outcomes) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
-    for (Share { participant, record: RecordKey { attempt, .. }, prepare, .. }, entry) in entries {
-        let commit_id = prepare.commit_id;
+    for (Share { participant, prepare, .. }, entry) in entries {
+        let (commit_id, committer) = (prepare.commit_id, prepare.meta.owner());
         let (proposal, outcome) = participant.proposal(entry, move |state| {
             state.saw(commit_id);
-            state.unlock(attempt);
+            state.unlock_committed(committer);
         });
         proposals.push(proposal);
         outcomes.push(outcome);

@@ -81,7 +81,7 @@ impl Participant {
         if !planted("speculation-unchecked") {
             self.still_has(holding)?;
         }
-        let commit_id = prepare.commit_id;
+        let (commit_id, committer) = (prepare.commit_id, prepare.meta.owner());
         self.unchanged(&prepare.reads, changes, (prepare.meta.read_id, commit_id))?;
         let (mut batch, attempt) = (EntryBatch::with_capacity(prepare.writes.len()), record.attempt);
         self.mark(&mut batch, record, &prepare)?;
@@ -92,7 +92,7 @@ impl Participant {
         let applied = self
             .propose(entry, move |state| {
                 state.saw(commit_id);
-                state.unlock(attempt);
+                state.unlock_committed(committer);
             })
             .await?;
         match applied {

@@ -74,7 +74,7 @@ impl Participant {
 
     /// Releases the locks of attempts that have ended, and revokes those of silent gateways.
     fn free_abandoned(self: &Arc<Self>, state: &mut State) {
-        let gone = state.locks.attempts().filter(|it| !self.gateways.is_alive(*it) && !state.pinned.contains(it));
+        let gone = state.locks.attempts().filter(|it| !self.gateways.is_alive(*it) && !state.pinned.contains(*it));
         let (ended, silent): (Vec<_>, Vec<_>) = gone.partition(|attempt| self.gateways.has_ended(*attempt));
         ended.into_iter().for_each(|attempt| state.unlock(attempt));
         if !silent.is_empty() && !state.is_revoking() {

@@ -21,6 +21,7 @@ use crate::TxnId;
 use crate::api::{Blob, KeepLocks, LockClass, LockWait, Read, ReadResult, RegisterState, Reply, TxnMeta};
 use crate::lock::{Grant, KeyUse, LockSpec, is_of_table};
 use crate::mvcc::{self, Unresolved, Version, Versions};
+use quorate_net::runtime::Instant;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -52,8 +53,8 @@ struct Locker<'a> {
     skipped: BTreeSet<Vec<u8>>,
     /// Whether it had to wait for a lock.
     waited: bool,
-    /// Whether it has waited its [`MOMENT`] for the commit of a lock's holder.
-    has_paused: bool,
+    /// The end of its [`MOMENT`] for the commits of the locks' holders, once it has met one.
+    pauses_until: Option<Instant>,
     /// The grant of the attempt's locks, if it has any.
     grant: Option<Grant>,
     /// The greatest ID at which a former holder of these locks may have committed, if that is above S.
@@ -82,9 +83,9 @@ impl Participant {
         let page = if wait == LockWait::SkipLocked { self.first_page(meta, reads)? } else { None };
         let reads = page.as_ref().map_or(reads.as_slice(), |(page, _)| std::slice::from_ref(page));
         let (locked, skipped) = (BTreeSet::new(), BTreeSet::new());
-        let (waited, has_paused) = (false, false);
+        let (waited, pauses_until) = (false, None);
         let mut locker =
-            Locker { meta, reads, lock, after, wait, order, locked, skipped, waited, has_paused, grant: held };
+            Locker { meta, reads, lock, after, wait, order, locked, skipped, waited, pauses_until, grant: held };
         for read in reads {
             if let Read::Get { key } = read {
                 self.lock_key(view, &mut locker, key).await?;
@@ -171,9 +172,8 @@ impl Participant {
     async fn lock_key(&self, view: &ReplicaView, locker: &mut Locker<'_>, key: &[u8]) -> Result<bool, Halt> {
         let owner = locker.meta.owner();
         let is_instant = locker.lock.terms.keep == KeepLocks::Nothing;
-        if locker.wait != LockWait::Wait && !locker.has_paused {
-            let committed = self.runtime.timeout(MOMENT, self.await_committers(locker, key)).await;
-            locker.has_paused = committed.transpose()?.is_none();
+        if locker.wait != LockWait::Wait {
+            self.await_committers(view, locker, key).await?;
         }
         let waiting = {
             let mut state = self.state.lock();
@@ -207,15 +207,21 @@ impl Participant {
         locker.got(&mut state, key)
     }
 
-    /// Waits while a lock on `key` stops the request, and its holder has voted in this range.
-    async fn await_committers(&self, locker: &Locker<'_>, key: &[u8]) -> Result<(), Halt> {
+    /// Waits a moment while a lock on `key` stops the request, and its holder has voted in this range.
+    async fn await_committers(&self, view: &ReplicaView, locker: &mut Locker<'_>, key: &[u8]) -> Result<(), Halt> {
         loop {
-            let waiting = {
+            let (waiting, left) = {
                 let mut state = self.state.lock();
                 let Some(written) = locker.written_by_committer(&state, key) else { return Ok(()) };
-                Waiting::new(self, state.wait_on(written, None))
+                let now = self.runtime.now();
+                let left = locker.pauses_until.get_or_insert(now + MOMENT).saturating_duration_since(now);
+                if left.is_zero() {
+                    return Ok(());
+                }
+                (Waiting::new(self, state.wait_on(written, None)), left)
             };
-            waiting.woken().await?;
+            self.runtime.timeout(left, waiting.woken()).await.transpose()?;
+            self.current(view.descriptor.generation)?;
         }
     }
 

@@ -201,8 +201,7 @@ impl Participant {
         }
     }
 
-    /// Proposes an attempt's intents, and indexes them once they are in the engine. The vote of a detached attempt frees the locks
-    /// on their keys, which would burden every split and hand-over for as long as it is prepared.
+    /// Proposes an attempt's intents, and indexes them once they are in the engine.
     pub(super) async fn propose_holder(
         self: &Arc<Self>,
         entry: Entry,
@@ -217,7 +216,7 @@ impl Participant {
             let is_free =
                 |key| state.intents.foreign(key, [holder.record.attempt; 2]).is_none_or(|it| it.state.is_decided());
             invariant!(holder.keys.single().all(is_free), "two undecided attempts have an intent on one key");
-            if holder.state == RegisterState::Prepared && (holder.detached || planted("vote-frees-locks")) {
+            if holder.state == RegisterState::Prepared && planted("vote-frees-locks") {
                 for keys in holder.keys.slices() {
                     state.unlock_keys(holder.record.attempt, keys);
                 }

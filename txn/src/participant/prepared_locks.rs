@@ -1,7 +1,7 @@
 //! The row locks of a detached transaction, which outlive its gateway and this leader.
 //!
 //! Every range in which the transaction has locks takes part in its votes, even without a write. The vote stores the locks that no
-//! intent replaces, each new leader loads them, and the decision deletes them.
+//! intent replaces, each new leader loads them, and the decision deletes them. If the attempt fails, the locks stay for the next one.
 //!
 //! Invariant: no split separates stored locks from the record of their attempt. It copies them to both halves, so a leader ignores
 //! and deletes those without an undecided record in its range.
@@ -53,7 +53,8 @@ impl Participant {
         if prepare.detached.is_none() || !self.store.version().has(Feature::LockRules) {
             return None;
         }
-        Some(self.put_prepared_locks(batch, record, &prepare.writes, prepare.own()))
+        let locker = self.state.lock().locks.locker_of(prepare.meta.owner());
+        Some(self.put_prepared_locks(batch, (record, locker), &prepare.writes, prepare.own()))
     }
 
     /// Stores the locks that a detached attempt has reclaimed after its vote, which found none.
@@ -72,19 +73,24 @@ impl Participant {
         let record = voted.await?.ok_or_else(|| Box::new(Reply::LocksLost))?;
         let latched = Some(Latched::new(self, latch_key(&record), Vec::new()));
         let mut batch = EntryBatch::default();
-        let span = self.put_prepared_locks(&mut batch, &record, &[], [attempt; 2]);
+        let span = self.put_prepared_locks(&mut batch, (&record, attempt), &[], [attempt; 2]);
         let entry = Entry { latched, ..Entry::new(view.descriptor.generation, batch) };
         self.propose(entry, move |state| state.intents.cover_locks(&record, span)).await.map(drop)
     }
 
-    /// Adds the locks that neither `writes` nor the `own` intents replace, and returns their span.
-    fn put_prepared_locks(&self, batch: &mut EntryBatch, record: &RecordKey, writes: &[Write], own: Own) -> Span {
+    /// Adds the locks of `locker` that neither `writes` nor the `own` intents replace, and returns their span.
+    fn put_prepared_locks(
+        &self,
+        batch: &mut EntryBatch,
+        (record, locker): (&RecordKey, Attempt),
+        writes: &[Write],
+        own: Own,
+    ) -> Span {
         let state = self.state.lock();
         let is_unwritten = |key: &[u8]| {
             writes.binary_search_by(|write| write.key.as_slice().cmp(key)).is_err() && !state.intents.own(key, own)
         };
-        let prepared =
-            PreparedLocks { record: record.clone(), locks: state.locks.pack_attempt(record.attempt, &is_unwritten) };
+        let prepared = PreparedLocks { record: record.clone(), locks: state.locks.pack_attempt(locker, &is_unwritten) };
         drop(state);
         let (span, mut value) = (prepared.span(), codec::encode(&prepared));
         if value.len() > MOST_BYTES || planted("prepared-locks-unstored") {

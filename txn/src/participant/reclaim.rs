@@ -15,7 +15,7 @@
 //! The locks get a new grant, since the old leader may still run and add locks under the old one. A reclaimed lock counts as a use of
 //! its key, so it refuses a rival whom that leader has served later.
 //!
-//! A release needs no entry if the holder's gateway has ended the attempt, or if the vote of a detached attempt has replaced the lock.
+//! A release needs no entry if the holder's gateway has ended the attempt, or if its detached vote is decided.
 //!
 //! Invariant: a grant whose locks this leader has taken away is not live in GRANTS.
 //! Invariant: one entry at a time rewrites GRANTS.

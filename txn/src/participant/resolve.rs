@@ -37,6 +37,7 @@ use super::registers::latch_key;
 use super::service::{Halt, Participant};
 use crate::api::{RecordKey, RegisterState, Reply};
 use crate::commit::{MAX_ACCEPTORS, Message};
+use crate::lock::Owner;
 use crate::mvcc::{self, EntryBatch, Unresolved, Versions};
 use crate::record::{self, Header, Intent, Plan};
 use crate::{Attempt, TxnId};
@@ -84,7 +85,7 @@ impl Participant {
         let commits = wrote.filter(|_| whole).map(|commit_id| (record.clone(), commit_id));
         let patient = commits.is_some() && !is_wide;
         let entry = Entry { commits, patient, ..Entry::new(generation, batch) };
-        let of = record.clone();
+        let (of, start) = (record.clone(), header.start);
         let applied = self.propose(entry, move |state| {
             if whole {
                 state.resolved(&of);
@@ -93,7 +94,7 @@ impl Participant {
             }
             // After an abort the gateway may continue with another attempt and keep its locks.
             if wrote.is_some() {
-                state.unlock(of.attempt);
+                state.unlock_committed(Owner { attempt: of.attempt, start });
             }
         });
         let applied = applied.await?;

@@ -162,6 +162,7 @@ impl Participant {
         for holder in holders.into_iter().filter(|_| !planted("intents-unloaded")) {
             state.hold(holder, now);
         }
+        state.pinned.release_all();
         self.watch(&mut state);
     }
 }

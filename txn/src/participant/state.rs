@@ -3,8 +3,8 @@
 use super::ahead::Ahead;
 use crate::api::{RecordKey, RegisterState};
 use crate::lock::{
-    FormerHolders, Holder, Intents, Latches, LockTable, Proposed, ReadCache, Recent, Reservation, Ticket, Unclaimed,
-    Wake,
+    FormerHolders, Holder, Intents, Latches, LockTable, Owner, PinnedLocks, Proposed, ReadCache, Recent, Reservation,
+    Ticket, Unclaimed, Wake,
 };
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
@@ -88,8 +88,7 @@ pub(super) struct State {
     pub unclaimed: Unclaimed,
     /// Whether this leader logs its revocations. That is settled when it starts.
     pub logs_revocations: bool,
-    /// The detached attempts whose locks last until they are decided.
-    pub pinned: BTreeSet<Attempt>,
+    pub pinned: PinnedLocks,
     /// Commit IDs for requests that wait for locks.
     pub ahead: Ahead,
     /// When each holder of intents was last heard of.
@@ -129,7 +128,7 @@ impl State {
             former: FormerHolders::default(),
             unclaimed: Unclaimed::default(),
             logs_revocations: false,
-            pinned: BTreeSet::new(),
+            pinned: PinnedLocks::default(),
             ahead: Ahead::default(),
             news: BTreeMap::new(),
             terminating: BTreeSet::new(),
@@ -250,17 +249,27 @@ impl State {
         }
     }
 
-    /// Drops the volatile locks of a detached attempt that is decided.
-    fn unpin(&mut self, attempt: Attempt) {
-        if self.pinned.remove(&attempt) {
-            self.unlock(attempt);
+    /// Drops the volatile locks that only this vote of a detached attempt has kept.
+    fn unpin(&mut self, record: &RecordKey) {
+        let is_pinning = self.intents.get(record).is_some_and(|holder| holder.locked.is_some());
+        if is_pinning && let Some(locker) = self.pinned.unpin(record) {
+            self.unlock(locker);
         }
     }
 
-    /// Drops the volatile locks of an attempt, unless it is detached.
+    /// Drops the volatile locks of a transaction that this attempt has committed.
+    pub fn unlock_committed(&mut self, committer: Owner) {
+        self.unlock(self.locks.locker_of(committer));
+    }
+
+    /// Drops the volatile locks of an attempt. A detached transaction loses only those that its intents replace, which would
+    /// burden every split and hand-over for as long as it is prepared.
     pub fn unlock(&mut self, attempt: Attempt) {
-        if self.pinned.contains(&attempt) {
-            return;
+        if let Some(votes) = self.pinned.release(attempt) {
+            let holders = votes.iter().filter_map(|record| self.intents.get(record));
+            let written = holders.flat_map(|holder| holder.keys.slices());
+            let wakes = written.flat_map(|keys| self.locks.release_keys(attempt, keys)).collect();
+            return self.deliver(wakes);
         }
         let wakes = self.locks.release(attempt);
         self.deliver(wakes);
@@ -307,7 +316,7 @@ impl State {
     pub fn hold(&mut self, holder: Holder, now: Instant) {
         self.news.insert(holder.record.clone(), now);
         if holder.locked.is_some() {
-            self.pinned.insert(holder.record.attempt);
+            self.pinned.pin(self.locks.locker_of(holder.owner()), &holder.record);
         }
         self.intents.hold(holder);
     }
@@ -317,8 +326,8 @@ impl State {
     pub fn resolved(&mut self, record: &RecordKey) {
         self.wake_for(record);
         self.news.remove(record);
+        self.unpin(record);
         self.intents.remove(record);
-        self.unpin(record.attempt);
         self.look_again();
     }
 
@@ -331,15 +340,17 @@ impl State {
         }
         self.saw(commit_id);
         self.wake_for(record);
-        self.pinned.remove(&record.attempt);
-        self.unlock(record.attempt);
+        self.unpin(record);
+        if let Some(committer) = self.intents.get(record).map(Holder::owner) {
+            self.unlock_committed(committer);
+        }
     }
 
     /// Notes that a holder is decided but has more intents than one entry resolves. Readers now apply the decision
     /// themselves.
     pub fn decided(&mut self, record: &RecordKey, state: RegisterState, wrote: Option<TxnId>) {
         self.intents.decide(record, state, wrote);
-        self.unpin(record.attempt);
+        self.unpin(record);
         if let Some(id) = wrote {
             if !planted("committed-unnoted") {
                 let keys = self.intents.get(record).and_then(|holder| holder.keys.first().zip(holder.keys.last()));

@@ -3,14 +3,12 @@
 //! Invariant: a range id is offered to one generation of one range, which splits at most once. An id that had been used and merged
 //! away has tombstones, so every store would delete the keys of a second range with that id.
 
-use super::Route;
 use super::send::{Answer, Router};
 use crate::api::{Reply, Request};
 use crate::error::{Error, Result};
 use crate::timing::UNAVAILABLE_AFTER;
 use quorate_storage::RangeId;
 use quorate_storage::mutation::planted;
-use std::sync::Arc;
 
 impl Router {
     /// Makes `key` the first key of a range; with `pins`, no merge may undo that. Returns the leader's reply, and the
@@ -41,11 +39,6 @@ impl Router {
                 Answer::Moved | Answer::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
             }
         }
-    }
-
-    /// Asks the range of `route` whether that is outdated.
-    pub(crate) async fn has_moved(&self, route: &Arc<Route>) -> bool {
-        matches!(self.send(route, || Request::Ended { records: Vec::new() }).await.answer, Answer::Moved)
     }
 
     /// Waits until this router knows the range that holds `key`, and that range serves.

@@ -454,7 +454,8 @@ impl Transaction {
             Ok(plan) => plan.drawn(self.drawn.take()),
             Err(abort) => return Ok(Decision::Aborted(abort)),
         };
-        let decision = self.client.coordinator().commit(plan, self, recorder).await?;
+        let decision = self.client.coordinator().commit(&plan, self, recorder).await?;
+        self.taken = plan.into_taken();
         if matches!(decision, Decision::Committed(_)) {
             self.unlocked_by_commit(&ranges);
         }

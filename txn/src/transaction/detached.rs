@@ -33,7 +33,6 @@ use crate::record::Plan;
 use crate::trace::Recorder;
 use crate::{Attempt, ReadSpan, TxnId};
 use async_trait::async_trait;
-use futures::future::join_all;
 use quorate_net::Backoff;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -127,15 +126,12 @@ impl Transaction {
         if self.options.read_only {
             return Err(Error::ReadOnly);
         }
-        // Only the attempt that took the locks can be prepared with them.
-        let has_one_attempt = self.keeps_out || self.has_firm_locks() && self.relies_on_locks();
+        // A leader of an older release frees the lock on a key when it votes for a write of it.
+        let relies_on_votes = !self.has_lock_rules() && self.keeps_out;
         for _ in 0..MOST_ATTEMPTS {
+            self.observe_attempt()?;
             let (mut parts, outside) = self.cut().await?;
             self.add_locked_parts(&mut parts).await?;
-            if has_one_attempt && self.has_moved(&parts).await {
-                continue;
-            }
-            self.observe_attempt()?;
             let detached = record(self.attempt, Stage::Preparing, parts.iter().map(Part::part_key).collect());
             match self.client.insert_detached(name, &detached).await {
                 Ok(true) => {}
@@ -148,20 +144,13 @@ impl Transaction {
                 Ok(commit_id) => return Ok(Detach::Prepared(commit_id)),
                 Err(Abort::Conflict(reason)) => return Err(Error::Retry(reason)),
                 Err(Abort::TooOld { floor }) => return Err(Error::TooOld { read_id: self.read_id, floor }),
-                Err(_) if has_one_attempt => return Err(Error::Retry(RetryReason::LocksLost)),
+                Err(_) if relies_on_votes => return Err(Error::Retry(RetryReason::LocksLost)),
                 // The next commit ID is drawn after the next votes, so it is above any promise that refused these.
                 Err(Abort::Moved | Abort::Pushed { .. } | Abort::TooMuch | Abort::Slow) => {}
             }
-            self.release().await;
             self.become_attempt(self.client.next_attempt(self.attempt.birth));
         }
         Err(Error::Retry(RetryReason::Aborted))
-    }
-
-    /// Whether the range of a part has changed since its route was cached. The router then knows better.
-    async fn has_moved(&self, parts: &[Part]) -> bool {
-        let asked = parts.iter().map(|part| self.client.router().has_moved(&part.route));
-        join_all(asked).await.contains(&true)
     }
 
     /// Prepares the attempt of a `Preparing` record, and then marks the record as `Prepared`.

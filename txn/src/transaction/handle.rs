@@ -284,7 +284,7 @@ impl Transaction {
             invariant!(attempt.counter > self.attempt.counter, "an attempt is used again");
             self.end_laying();
             self.attempt = attempt;
-            self.client.open().goes_on(self.first, attempt);
+            self.client.open().goes_on(self.first, attempt, self.locker);
         }
     }
 

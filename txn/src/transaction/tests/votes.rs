@@ -89,12 +89,27 @@ pub(super) async fn locks_outlast_an_attempt_that_met_a_split() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_split_does_not_keep_a_holder_from_being_prepared() {
+async fn a_transaction_that_met_a_split_is_prepared_with_its_locks() {
     let world = World::with_all_ranges_apart(33).await;
-    let keys = [key(0, "a"), key(1, "b")];
+    let (keys, unwritten, name) = ([key(0, "a"), key(1, "b")], key(0, "c"), b"\x03bx");
     let mut txn = relying_on_a_lock(&world, &keys).await;
+    txn.get(&unwritten, LOCK).await.unwrap();
+    let first = txn.meta().attempt;
     split_unnoticed(&world).await;
-    assert!(matches!(txn.detach(b"\x03bx", Vec::new()).await, Ok(Detach::Prepared(_))));
+    world.delay_votes(3, DELAY);
+    let holding = async {
+        assert!(matches!(txn.detach(name, Vec::new()).await, Ok(Detach::Prepared(_))));
+        assert_ne!(txn.meta().attempt, first);
+        world.runtime.sleep(Duration::from_secs(4)).await;
+        let refused = next_holder(&world, &unwritten, LockWait::NoWait).await;
+        assert_eq!(refused, Err(Error::LockNotAvailable { key: unwritten.clone() }));
+        world.clients[0].end_detached(name, txn.meta().attempt, true).await.unwrap();
+    };
+    let announcing = world.clients[0].clone();
+    world.runtime.spawn(async move { announcing.run().await });
+    let ((), seen) = tokio::join!(holding, next_holder(&world, &keys[0], LockWait::Wait));
+    assert_eq!(seen, Ok(Some("new".into())));
+    assert_eq!(next_holder(&world, &unwritten, LockWait::NoWait).await, Ok(None));
 }
 
 #[tokio::test(start_paused = true)]
@@ -141,8 +156,8 @@ pub(super) async fn beside_older_leaders_locks_end_with_their_vote() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_transaction_that_relies_on_locks_is_not_prepared_after_it_has_released_them() {
-    let world = World::with_all_ranges_apart(31).await;
+async fn beside_older_leaders_a_holder_is_not_prepared_by_a_second_attempt() {
+    let world = World::apart_at_version(31, 5).await;
     let announcing = world.clients[0].clone();
     world.runtime.spawn(async move { announcing.run().await });
     let mut txn = relying_on_a_lock(&world, &[key(0, "a"), key(1, "b")]).await;

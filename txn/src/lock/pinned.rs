@@ -1,0 +1,53 @@
+//! The locks that outlast their gateway's release, because a detached attempt of their transaction has voted.
+
+use crate::Attempt;
+use crate::api::RecordKey;
+use std::collections::BTreeMap;
+
+#[derive(Debug, Default)]
+struct Pin {
+    /// The undecided votes. That of a failed attempt may arrive after that of the next.
+    votes: Vec<RecordKey>,
+    is_released: bool,
+}
+
+/// By the attempt under which the locks were taken.
+#[derive(Debug, Default)]
+pub struct PinnedLocks(BTreeMap<Attempt, Pin>);
+
+impl PinnedLocks {
+    /// Keeps the locks of `locker` until this vote is decided.
+    pub fn pin(&mut self, locker: Attempt, vote: &RecordKey) {
+        let votes = &mut self.0.entry(locker).or_default().votes;
+        if !votes.contains(vote) {
+            votes.push(vote.clone());
+        }
+    }
+
+    pub fn contains(&self, locker: Attempt) -> bool {
+        self.0.contains_key(&locker)
+    }
+
+    /// Notes that the gateway needs these locks no more. Returns the votes that keep them, if there are any.
+    pub fn release(&mut self, locker: Attempt) -> Option<Vec<RecordKey>> {
+        let pin = self.0.get_mut(&locker)?;
+        pin.is_released = true;
+        Some(pin.votes.clone())
+    }
+
+    /// Releases all, at a new leader: the release may have gone to its predecessor.
+    pub fn release_all(&mut self) {
+        self.0.values_mut().for_each(|pin| pin.is_released = true);
+    }
+
+    /// Notes that a vote is decided. Returns the attempt whose locks are to be freed now; one that has not released them may go on
+    /// with another vote.
+    pub fn unpin(&mut self, vote: &RecordKey) -> Option<Attempt> {
+        let (&locker, pin) = self.0.iter_mut().find(|(_, pin)| pin.votes.contains(vote))?;
+        pin.votes.retain(|other| other != vote);
+        if !pin.votes.is_empty() {
+            return None;
+        }
+        self.0.remove(&locker)?.is_released.then_some(locker)
+    }
+}
