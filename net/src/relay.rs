@@ -12,6 +12,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::ops::RangeBounds;
 use std::pin::pin;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -113,6 +114,19 @@ impl Relay {
         deadline: Duration,
     ) -> Result<Bytes, NetError> {
         open_answer(to, self.direct.call(third, self.outbound(to, &message, deadline), deadline).await)
+    }
+
+    /// A message of the direct transport as its first sender gave it, for an observer of that transport. One that a third node
+    /// passes on stays wrapped, since it is not that node's.
+    #[must_use]
+    pub fn as_sent(message: &Message) -> Message {
+        unwrapped(message, OUTBOUND..INBOUND)
+    }
+
+    /// A message of the direct transport as its receiver's handler gets it. One that is to be passed on stays wrapped.
+    #[must_use]
+    pub fn as_received(message: &Message) -> Message {
+        unwrapped(message, INBOUND..)
     }
 
     fn outbound(&self, to: PeerId, message: &Message, deadline: Duration) -> Message {
@@ -260,6 +274,13 @@ impl Label {
             deadline: Duration::from_millis(bytes.try_get_u32_le().ok()?.into()),
         })
     }
+}
+
+/// The content of a message of one of these `kinds`, and any other message as it is.
+fn unwrapped(message: &Message, kinds: impl RangeBounds<u16>) -> Message {
+    let mut payload = message.payload.clone();
+    let label = Label::take(&mut payload).filter(|_| kinds.contains(&message.kind));
+    label.map_or_else(|| message.clone(), |label| Message { kind: label.kind, payload })
 }
 
 /// A third node's answer, which tells how its own call has ended.

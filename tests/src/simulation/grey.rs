@@ -8,7 +8,7 @@
 //! second time it is alone in a cluster that has healed ([`endure`]). Every range then has a sound majority, and any two nodes are
 //! connected directly or through a third, so the sound nodes must lead all keys and commit promptly.
 //!
-//! A probe updates a row of its own. Each sound node has one for each range of a table that no workload uses.
+//! A probe updates rows of its own in a table that no workload uses. Each sound node has one for each range, and one for two ranges.
 
 use super::client::Nodes;
 use super::fault::{Fault, Kind, leaders};
@@ -36,6 +36,8 @@ const DATABASE: &str = "probes";
 /// The ranges of their table, and the rows in each.
 const RANGES: usize = 3;
 const ROWS: usize = 100;
+/// The ranges that each probe of a node writes.
+const PROBES: [&[usize]; 4] = [&[0], &[1], &[2], &[0, 2]];
 /// The pause of a node between two probes.
 const PAUSE: Duration = Duration::from_millis(200);
 /// A commit is prompt within this time, and so many round trips of the longest path.
@@ -89,6 +91,14 @@ impl Sickness {
         match *self {
             Sickness::Cut(_) => None,
             Sickness::Starved(at, _) | Sickness::SlowFsync(at, _) | Sickness::HungFsync(at) => Some(at),
+        }
+    }
+
+    /// Whether the node is to lead nothing, in a cluster of so many. Of three, only one is reached by all beside a cut link.
+    fn unseats(&self, at: usize, nodes: usize) -> bool {
+        match self {
+            Sickness::Cut(links) => nodes == 3 && links.iter().any(|(from, to)| at == *from || at == *to),
+            _ => self.patient() == Some(at),
         }
     }
 
@@ -172,12 +182,13 @@ pub async fn endure(world: &Arc<World>, fault: Fault) -> Vec<String> {
         failed => return vec![format!("the table of the probes was not made: {failed:?}")],
     }
     let Some(sickness) = Sickness::of(world, fault) else { return Vec::new() };
-    let mut sound = running(world);
+    let (mut sound, mut leading) = (running(world), running(world));
+    leading.retain(|at| !sickness.unseats(*at, world.len()));
     sound.retain(|at| Some(*at) != sickness.patient());
     let (judged, end) = (Instant::now() + GRACE, Instant::now() + fault.lasts);
     let probes = join_all(sound.iter().map(|at| probe(world, *at, judged, end)));
     let ((), found, is_led) =
-        tokio::join!(biased; sickness.afflict(world, fault.lasts), probes, come_to_lead(world, &sound, judged, end));
+        tokio::join!(biased; sickness.afflict(world, fault.lasts), probes, come_to_lead(world, &leading, judged, end));
     let mut found = found.concat();
     found.extend((!is_led).then(|| "some keys have no leader on a sound node".to_owned()));
     found.into_iter().map(|found| format!("no progress while {sickness}: {found}")).collect()
@@ -196,7 +207,7 @@ async fn set_up(world: &Arc<World>) -> Result<(), TargetError> {
     Ok(())
 }
 
-/// The probes of one node in one range that were judged.
+/// The runs of one probe that were judged.
 #[derive(Clone, Default)]
 struct Tally {
     prompt: usize,
@@ -218,15 +229,18 @@ impl Tally {
     }
 }
 
-/// Commits in one range after the other until `end`, through the node at `at`. Describes each range without progress.
+/// Runs one probe after the other until `end`, through the node at `at`. Describes each lack of progress.
 async fn probe(world: &Arc<World>, at: usize, judged: Instant, end: Instant) -> Vec<String> {
     let prompt = PROMPT.0 + PROMPT.1 * world.network().longest_round_trip();
     let (nodes, mut connection) = (Nodes::new(world.clone()), None);
-    let mut tallies = vec![Tally::default(); RANGES];
-    for range in (0..RANGES).cycle().take_while(|_| Instant::now() < end) {
+    let rows =
+        PROBES.map(|ranges| Vec::from_iter(ranges.iter().map(|range| (range * ROWS + at).to_string())).join(", "));
+    let (mut tallies, mut lost) = (vec![Tally::default(); PROBES.len()], Duration::ZERO);
+    for turn in (0..PROBES.len()).cycle().take_while(|_| Instant::now() < end) {
         let began = Instant::now();
-        let outcome = timeout(STALL, commit(&nodes, at, &mut connection, range * ROWS + at)).await;
-        let tally = &mut tallies[range];
+        let outcome = timeout(STALL, commit(&nodes, at, &mut connection, &rows[turn])).await;
+        lost += began.max(judged).elapsed().saturating_sub(prompt);
+        let tally = &mut tallies[turn];
         match outcome {
             _ if began < judged => {}
             Ok(Ok(())) if began.elapsed() <= prompt => tally.prompt += 1,
@@ -236,22 +250,25 @@ async fn probe(world: &Arc<World>, at: usize, judged: Instant, end: Instant) -> 
         }
         sleep(PAUSE).await;
     }
-    let found = tallies.iter().enumerate().filter_map(|(range, tally)| Some((range * ROWS + at, tally.judge(prompt)?)));
-    found.map(|(row, found)| format!("for row {row}, n{} {found}", at + 1)).collect()
+    let found =
+        tallies.iter().zip(&rows).filter_map(|(tally, rows)| Some(format!("{} for rows {rows}", tally.judge(prompt)?)));
+    // A few late probes may still fill most of the time.
+    let waited = (lost * 4 > end - judged).then(|| format!("loses {lost:?} of {:?} in late commits", end - judged));
+    found.chain(waited).map(|found| format!("n{} {found}", at + 1)).collect()
 }
 
-/// Updates a row. The connection is kept only after a success, since a statement that has stalled still occupies it.
+/// Updates some rows. The connection is kept only after a success, since a statement that has stalled still occupies it.
 async fn commit(
     nodes: &Nodes,
     at: usize,
     kept: &mut Option<Box<dyn Connection>>,
-    row: usize,
+    rows: &str,
 ) -> Result<(), TargetError> {
     let mut connection = match kept.take() {
         Some(connection) => connection,
         None => nodes.connect_to(at, DATABASE).await?,
     };
-    connection.batch(&format!("UPDATE probe SET commits = commits + 1 WHERE id = {row}")).await?;
+    connection.batch(&format!("UPDATE probe SET commits = commits + 1 WHERE id IN ({rows})")).await?;
     *kept = Some(connection);
     Ok(())
 }

@@ -23,7 +23,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
 use quorate_net::transport::{LARGE, LINGER, LONGEST_TRANSFER};
-use quorate_net::{ChunkSource, Handler, Message, NetError, PeerId, Priority, Transport};
+use quorate_net::{ChunkSource, Handler, Message, NetError, PeerId, Priority, Relay, Transport};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::{BTreeMap, BTreeSet};
@@ -322,20 +322,19 @@ impl Link {
                 return;
             }
             shared.trace.event("call", [from.0, to.0], &message.payload, || story("call", from, to, &message));
-            let question = message.clone();
+            let (kind, sent, question) = (message.kind, Relay::as_sent(&message), Relay::as_received(&message));
             shared.passes(to, Side::Receives, &question);
             let answer = callee.timeout(deadline + LINGER, handler.on_call(from, message)).await;
             let Some(answer) = answer else { return };
             shared.message_observer.answers(to, &question, &answer);
             shared.passes(to, Side::Answers, &question);
-            let back = shared.route(to, from, Load::Call(question.kind, answer.len()));
+            let back = shared.route(to, from, Load::Call(kind, answer.len()));
             let Ok(back) = back else { return };
             *excused.lock() = back.excused;
             drop(caller.spawn(async move {
                 shared.receive(from, back.at).await;
                 if shared.arrives(to, from, back.to.life) {
-                    shared.passes(from, Side::Hears, &question);
-                    let kind = question.kind;
+                    shared.passes(from, Side::Hears, &sent);
                     let message = Message { kind, payload: answer };
                     shared
                         .trace
@@ -362,7 +361,7 @@ fn story(what: &str, from: PeerId, to: PeerId, message: &Message) -> String {
 #[async_trait]
 impl Transport for Link {
     fn send(&self, to: PeerId, message: Message) {
-        self.shared.message_observer.says(self.id, &message);
+        self.shared.message_observer.says(self.id, &Relay::as_sent(&message));
         let Ok(arrival) = self.route(to, Load::Message(message.kind, message.payload.len())) else {
             return self.shared.trace.note(|| format!("n{} ─✕ n{to}  message lost", self.id));
         };
@@ -373,7 +372,7 @@ impl Transport for Link {
     }
 
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError> {
-        self.shared.passes(self.id, Side::Sends, &message);
+        self.shared.passes(self.id, Side::Sends, &Relay::as_sent(&message));
         let ((reply, mut answer), excused) = (oneshot::channel(), Arc::<Mutex<Duration>>::default());
         let sending = match self.route(to, Load::Call(message.kind, message.payload.len())) {
             Err(Loss::Unreachable) => {

@@ -109,8 +109,11 @@ pub fn settle(
         let accounts = capacity::measure(&world, seed, ranges, demand).await;
         let findings = world.observed();
         world.end().await;
+        if !findings.is_empty() {
+            return Err(format!("{findings:?}"));
+        }
         report(accounts?.to_string());
-        if findings.is_empty() { Ok(changed - began) } else { Err(format!("{findings:?}")) }
+        Ok(changed - began)
     })
 }
 

@@ -286,6 +286,10 @@ impl World {
             Err(_) => return Err(format!("node {id} was killed while it started")),
         };
         self.message_observer.lives(id, Some(node.store().clone()));
+        // With so few slots the clients of a workload queue for admission, also amid faults.
+        if self.seed % 8 == 5 {
+            node.limit_running(1);
+        }
         if let Some(silence) = *self.dead_after.lock() {
             node.replace_after(silence);
         }
