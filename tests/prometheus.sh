@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A real Prometheus scrapes three nodes on loopback, with the rules of ops/alerts.yaml. They must be silent at first, then fire
-# for a backup that is two days old and for a killed node. Takes about three minutes; needs micromamba, faketime and curl.
+# for a backup that is two days old, and for a starved and a killed node. Takes about four minutes; needs micromamba, faketime and curl.
 #
 # QUORATE=PATH runs another binary than that of this source, PROMETHEUS=DIR takes an installed Prometheus. Ports: PORT to PORT+3.
 set -euo pipefail
@@ -9,7 +9,7 @@ if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --manifest-path "$t
 quorate=${QUORATE:-$top/target/release/quorate}
 port=${PORT:-7720}
 work=$(mktemp -d)
-trap 'jobs -p | xargs -r kill; wait; rm -rf "$work"' EXIT
+trap 'jobs -p | xargs -r kill; jobs -p | xargs -r kill -CONT 2>/dev/null || true; wait; rm -rf "$work"' EXIT
 cd "$work"
 tools=${PROMETHEUS:-$work/prometheus}
 [ -d "$tools" ] || micromamba create --quiet --yes --prefix "$tools" --channel conda-forge prometheus
@@ -45,6 +45,10 @@ END
 "$tools/bin/prometheus" --config.file prometheus.yaml --storage.tsdb.path series --web.listen-address "127.0.0.1:$port" 2>prometheus.log &
 await 'three nodes are scraped' holds 'sum(up) == 3 and sum(quorate_net_connected) == 6 and min(quorate_replica_lag_entries) == 0'
 await 'nothing but the backup is amiss' holds 'absent(ALERTS{alertname!~"QuorateBackupIsOld|QuorateDiskFillsUp"})'
+(while kill -STOP "$third" && sleep 0.4 && kill -CONT "$third"; do sleep 0.1; done) &
+starver=$!
+await 'the starved node is reported' holds 'ALERTS{alertname="QuorateNodeSlow", alertstate="firing", node="3"}'
+kill "$starver"
 kill -KILL "$third"
 await 'the killed node is reported' holds 'ALERTS{alertname="QuorateNodeDown", alertstate="firing", peer="3"}'
 await 'the old backup is reported' holds 'ALERTS{alertname="QuorateBackupIsOld", alertstate="firing"}'

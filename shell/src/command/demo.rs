@@ -260,7 +260,9 @@ impl Control {
         self.spare().await?;
         self.cluster.change_faults(number, |faults| faults.fsync_delay = SLOW_FSYNC);
         let (name, delay) = (self.name(number), SLOW_FSYNC.as_millis());
-        Ok(format!("each fsync of {name} takes {delay} ms, which shows once rows are written.\n{WATCH_HEALTH}"))
+        Ok(format!(
+            "each fsync of {name} takes {delay} ms, which shows while rows are written steadily.\n{WATCH_HEALTH}"
+        ))
     }
 
     fn heal(&self) -> String {

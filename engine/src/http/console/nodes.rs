@@ -7,6 +7,7 @@ use super::query::{Page, Row};
 use maud::{Markup, html};
 
 pub(super) const NODES: &str = "SELECT * FROM quorate.nodes ORDER BY node_id";
+pub(super) const AILMENTS: &str = "SELECT message FROM quorate.warnings WHERE kind IN ('node', 'link')";
 const LATEST: &str = "SELECT DISTINCT ON (node_id) *
 FROM quorate.metrics
 WHERE time > now() - interval '1 minute'
@@ -31,6 +32,7 @@ const MEASURED: [(&str, &str, Unit); 8] = [
 
 pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let nodes = page.query(NODES, &[]).await;
+    let ailments = page.query(AILMENTS, &[]).await;
     let latest = page.query(LATEST, &[]).await;
     let memory = page.query(MEMORY, &[]).await;
     let part = |row: Row<'_>| {
@@ -61,6 +63,9 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let headings = ["Node", "Status", "For clients", "For nodes", "Locality", "Release", ">Replicas", ">Leads", ""];
     let resources: Vec<&str> = ["Node"].into_iter().chain(MEASURED.map(|(heading, ..)| heading)).collect();
     html! {
+        @if ailments.first().is_some() {
+            (card("Sick nodes and cut links", &ailments, "", html! { @for row in ailments.rows() { p { (badge("warn", "degraded")) " " (row.text("message")) } } }))
+        }
         (card("Members", &nodes, "No node is known.", table(&headings, nodes.rows(), &member)))
         (card("Resources", &latest, "Nodes measure themselves every five seconds. The first figures are on their way.", table(&resources, latest.rows(), &measured)))
         (card("Memory", &memory, "No node has answered.", table(&["Node", "Part", ">Uses", ">May use", ""], memory.rows(), &part)))

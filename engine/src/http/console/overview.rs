@@ -12,7 +12,6 @@ use maud::{Markup, html};
 use quorate_planner::catalog::{Actor, DatabaseId};
 
 const FACTOR: &str = "SELECT value::int8 AS factor FROM quorate.cluster_settings WHERE name = 'replication_factor'";
-const AILMENTS: &str = "SELECT message FROM quorate.warnings WHERE kind IN ('node', 'link')";
 const BACKUP: &str = "SELECT max(restorable_time) AS newest FROM quorate.backups";
 
 /// Title, column of `quorate.metrics`, unit, and how the nodes add up.
@@ -28,7 +27,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let ranges = page.query(ranges::PLACES, &[]).await;
     let factor = page.query(FACTOR, &[]).await.first().map_or(3, |row| row.int("factor"));
     let damaged = page.query(Health::DAMAGED, &[]).await;
-    let ailments = page.query(AILMENTS, &[]).await;
+    let ailments = page.query(nodes::AILMENTS, &[]).await;
     let backup = page.query(BACKUP, &[]).await;
     let samples = Samples::read(page, 900).await;
     let events = page.query(EVENTS, &[]).await;

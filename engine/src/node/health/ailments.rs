@@ -29,11 +29,15 @@ fn changes(before: &Diagnosis, now: &Diagnosis) -> Vec<String> {
     let ailments = now.ailing.iter().filter(|(node, ailment)| is_new(*node, ailment));
     let ailments = ailments.filter_map(|(node, ailment)| ailment.message(*node));
     let cuts = now.cuts.difference(&before.cuts).map(cut_message);
-    let ended = before.ailing.keys().filter(|node| !now.ailing.contains_key(node));
-    let ended = ended.map(|node| format!("node {} reports no symptoms any more, and is on probation", node.0));
+    let healed = before.cuts.difference(&now.cuts);
+    let healed = healed.map(|(one, other)| {
+        format!("the link between node {} and node {} is no longer reported as cut", one.0, other.0)
+    });
+    let ended = before.ailing.iter().filter(|(node, was)| !now.ailing.contains_key(node) && **was != Ailment::Cut);
+    let ended = ended.map(|(node, _)| format!("node {} reports no symptoms any more, and is on probation", node.0));
     let fit = before.recovering.difference(&now.recovering).filter(|node| !now.ailing.contains_key(node));
     let fit = fit.map(|node| format!("the probation of node {} has ended", node.0));
-    ailments.chain(cuts).chain(ended).chain(fit).collect()
+    ailments.chain(cuts).chain(healed).chain(ended).chain(fit).collect()
 }
 
 fn cut_message((one, other): &(NodeId, NodeId)) -> String {

@@ -125,6 +125,7 @@ struct Case {
     /// The fitness that the last finding has led to, and since when none has been better.
     fitness: Fitness,
     since: Instant,
+    first_found: Instant,
     last_found: Instant,
     /// The last finding that has lasted.
     confirmed: Option<Ailment>,
@@ -155,12 +156,20 @@ impl History {
 
     fn note(&mut self, node: NodeId, ailment: Ailment, now: Instant) {
         let fitness = ailment.fitness();
-        let case = self.cases.entry(node).or_insert(Case { fitness, since: now, last_found: now, confirmed: None });
+        let case = self.cases.entry(node).or_insert(Case {
+            fitness,
+            since: now,
+            first_found: now,
+            last_found: now,
+            confirmed: None,
+        });
         if fitness > case.fitness {
             case.since = now;
         }
         (case.fitness, case.last_found) = (fitness, now);
-        if now < case.since + LASTING {
+        // Worse findings in between count towards a mild one, or a node that alternates would never be found.
+        let since = if fitness == Fitness::Sick { case.since } else { case.first_found };
+        if now < since + LASTING {
             return;
         }
         let is_new = case.confirmed.replace(ailment).is_none();
@@ -311,6 +320,18 @@ mod tests {
         all[0].fsync = Some(ms(500));
         let found = [2, 3].map(|times| history.diagnose(&reports(&all), began + LASTING * times).ailing[&NodeId(0)]);
         assert_eq!(found, [Ailment::Cut, Ailment::SlowDisk(ms(500))]);
+    }
+
+    #[test]
+    fn alternating_findings_confirm_the_milder() {
+        let (mut history, began, mut all) = (History::default(), Instant::now(), well(3));
+        (all[0].silent, all[1].silent) = ([NodeId(1)].into(), [NodeId(0)].into());
+        let mut found = Vec::new();
+        for second in 0..6 {
+            all[0].fsync = Some(ms(2 + second % 2 * 500));
+            found.push(history.diagnose(&reports(&all), began + ms(1000 * second)).ailing.get(&NodeId(0)).copied());
+        }
+        assert_eq!(found[3..], [None, Some(Ailment::Cut), Some(Ailment::Cut)]);
     }
 
     #[test]
