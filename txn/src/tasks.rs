@@ -4,7 +4,8 @@
 
 use quorate_net::Runtime;
 use std::future::Future;
-use tokio_util::sync::CancellationToken;
+use std::sync::Arc;
+use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
 /// Spawns tasks that end with the node. Closing one clone closes all.
@@ -13,6 +14,8 @@ pub struct Tasks {
     runtime: Runtime,
     /// It wakes the tasks in a fixed order, which a `watch` channel would not.
     closed: CancellationToken,
+    /// Ends the tasks when the last clone is dropped.
+    _owner: Arc<DropGuard>,
     running: TaskTracker,
 }
 
@@ -24,7 +27,8 @@ impl Tasks {
 
     /// An empty set of tasks.
     pub fn new(runtime: Runtime) -> Tasks {
-        Tasks { runtime, closed: CancellationToken::new(), running: TaskTracker::new() }
+        let closed = CancellationToken::new();
+        Tasks { runtime, _owner: Arc::new(closed.clone().drop_guard()), closed, running: TaskTracker::new() }
     }
 
     /// Runs `work` until it ends or the tasks are closed.
@@ -55,7 +59,6 @@ impl Tasks {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::sync::Arc;
 
     #[tokio::test]
     async fn close_ends_what_waits_for_ever() {
