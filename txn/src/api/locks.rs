@@ -24,8 +24,8 @@ pub struct LockClaim {
     pub locks: Vec<ClaimedLock>,
     /// The ID at which it is about to commit, and above which the next holders must; 0 if it has none.
     pub commit_id: TxnId,
-    /// Whether the attempt has voted as a detached one, whose locks the range stores.
-    pub is_detached: bool,
+    /// The attempt that has voted as a detached one, if any; the range stores the locks with that vote.
+    pub detached: Option<Attempt>,
 }
 
 /// One lock of a [`LockClaim`].

@@ -1,11 +1,11 @@
 //! Asks ranges whether a transaction still has its locks, and reclaims those that were lost with a leader.
 
 use super::outcome::{Coordinator, unexpected};
-use crate::TxnId;
 use crate::api::{Holding, LockClaim, Reply, Request};
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::{Grant, TakenLocks, is_of_table};
 use crate::router::Answer;
+use crate::{Attempt, TxnId};
 use futures::future::try_join_all;
 use quorate_storage::{RangeId, Span};
 
@@ -15,15 +15,15 @@ pub(crate) struct Claimant<'a> {
     pub taken: &'a TakenLocks,
     /// See [`LockClaim::commit_id`].
     pub commit_id: TxnId,
-    /// See [`LockClaim::is_detached`].
-    pub is_detached: bool,
+    /// See [`LockClaim::detached`].
+    pub detached: Option<Attempt>,
 }
 
 impl Claimant<'_> {
     fn claim(self, holding: Holding, span: &Span) -> Option<LockClaim> {
         // A detached attempt keeps only the locks of rows.
-        let is_detached = self.is_detached && is_of_table(&span.start);
-        Some(LockClaim { commit_id: self.commit_id, is_detached, ..self.taken.claim(holding, span)? })
+        let detached = self.detached.filter(|_| is_of_table(&span.start));
+        Some(LockClaim { commit_id: self.commit_id, detached, ..self.taken.claim(holding, span)? })
     }
 }
 

@@ -264,7 +264,11 @@ impl Coordinator {
         }
         if !plan.locks.is_empty() {
             let is_detached = plan.prepares.iter().any(|(_, prepare)| prepare.detached.is_some());
-            let claimant = Claimant { taken: &plan.taken, commit_id: ids.commit_id, is_detached };
+            let claimant = Claimant {
+                taken: &plan.taken,
+                commit_id: ids.commit_id,
+                detached: is_detached.then(|| plan.attempt()),
+            };
             self.with_signs_of_life(plan, self.ask_for_locks(&plan.locks, Some(claimant))).await.map_err(aborted)?;
         }
         match refreshed {

@@ -16,12 +16,11 @@ struct Pin {
 pub struct PinnedLocks(BTreeMap<Attempt, Pin>);
 
 impl PinnedLocks {
-    /// Keeps the locks of `locker` until this vote is decided.
+    /// Keeps the locks of `locker` until this vote is decided, instead of those that it has kept so far.
     pub fn pin(&mut self, locker: Attempt, vote: &RecordKey) {
-        let votes = &mut self.0.entry(locker).or_default().votes;
-        if !votes.contains(vote) {
-            votes.push(vote.clone());
-        }
+        self.0.values_mut().for_each(|pin| pin.votes.retain(|other| other != vote));
+        self.0.entry(locker).or_default().votes.push(vote.clone());
+        self.0.retain(|_, pin| !pin.votes.is_empty());
     }
 
     pub fn contains(&self, locker: Attempt) -> bool {
@@ -35,9 +34,10 @@ impl PinnedLocks {
         Some(pin.votes.clone())
     }
 
-    /// Releases all, at a new leader: the release may have gone to its predecessor.
-    pub fn release_all(&mut self) {
-        self.0.values_mut().for_each(|pin| pin.is_released = true);
+    /// The attempts that have only the locks which their votes have stored, and lose them with the decision. No leader hands
+    /// those over or lets them be reclaimed, since they lack the locks on written keys.
+    pub fn released(&self) -> impl Iterator<Item = Attempt> {
+        self.0.iter().filter(|(_, pin)| pin.is_released).map(|(locker, _)| *locker)
     }
 
     /// Notes that a vote is decided. Returns the attempt whose locks are to be freed now; one that has not released them may go on

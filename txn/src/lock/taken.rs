@@ -78,6 +78,6 @@ impl TakenLocks {
             order: *order,
         };
         let locks = self.locks.iter().filter(|taken| span.contains(&taken.key)).map(claimed).collect();
-        Some(LockClaim { holding, start, locks, commit_id: TxnId(0), is_detached: false })
+        Some(LockClaim { holding, start, locks, commit_id: TxnId(0), detached: None })
     }
 }

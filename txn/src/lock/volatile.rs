@@ -194,13 +194,16 @@ impl LockTable {
         self.attempts.get(&attempt).map(|known| known.grant)
     }
 
-    /// The attempt under which the transaction of `voter` has taken its locks here: that one itself, or an earlier one.
+    /// The attempt under which the transaction of `voter` has locked rows here: that one itself, or an earlier one. Its named locks
+    /// have the same age, but attempts of their own.
     pub fn locker_of(&self, voter: Owner) -> Attempt {
         if voter.attempt <= voter.start.first {
             return voter.attempt;
         }
         let mut known = self.attempts.range(voter.start.first..=voter.attempt).rev();
-        known.find(|(_, known)| known.owner.start == voter.start).map_or(voter.attempt, |(attempt, _)| *attempt)
+        let is_locker =
+            |known: &Known| known.owner.start == voter.start && known.keys.iter().any(|key| super::is_of_table(key));
+        known.find(|(_, known)| is_locker(known)).map_or(voter.attempt, |(attempt, _)| *attempt)
     }
 
     /// Whether none of these locks was lost.
@@ -279,15 +282,11 @@ impl LockTable {
         self.keys.keys().try_fold(bytes, |room, key| room.checked_sub(key.len() + PACKED_OVERHEAD)).is_none()
     }
 
-    /// Installs the locks that an earlier leader had granted. No lock has been requested from this table yet.
+    /// Installs the locks that an earlier leader had granted, each attempt's once. No lock has been requested from this table yet.
     pub fn unpack(&mut self, packed: Vec<Travelling>) {
         // Terms are not packed, so each lock gets the strongest.
         let terms = LockTerms { class: LockClass::Firm, ..LockTerms::ORDINARY };
         for Travelling { owner, grant, holds } in packed {
-            // The locks of a prepared transaction may be both handed over and stored.
-            if self.attempts.contains_key(&owner.attempt) {
-                continue;
-            }
             let mut keys: Vec<Vec<u8>> = Vec::with_capacity(holds.len());
             for (key, mode, order) in holds {
                 let entry = self.keys.entry(key.clone()).or_insert_with(|| LockQueue::of(&key));
@@ -507,6 +506,16 @@ mod tests {
         assert_eq!(waits(&locks), [(3, 2), (4, 1)], "own locks are in nobody's way");
         assert_eq!(locks.release(txn(2).attempt), [Wake::Granted(Ticket(3))]);
         assert_eq!(waits(&locks), [(4, 1)]);
+    }
+
+    #[test]
+    fn a_later_attempt_finds_its_row_locks_and_not_its_named_ones() {
+        let (mut locks, start) = (LockTable::default(), txn(1).start);
+        let [first, named, voter] = [1, 2, 3].map(|counter| Owner { start, ..txn(counter) });
+        assert!(locks.request(NAME, named, Update, 0, Ticket(1)));
+        assert_eq!(locks.locker_of(voter), voter.attempt);
+        assert!(locks.request(b"k", first, Update, 0, Ticket(2)));
+        assert_eq!(locks.locker_of(voter), first.attempt);
     }
 
     #[test]

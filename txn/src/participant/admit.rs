@@ -472,6 +472,8 @@ impl State {
 fn intent_block(key: &[u8], holder: &Holder, patience: Patience<'_>) -> Block {
     let may_wait = match patience {
         Patience::Unprepared => holder.commit_id.is_some() || !holder.detached,
+        // The transaction's own earlier attempt is being aborted.
+        Patience::Older(meta) if holder.start == meta.start => true,
         // A detached holder may stay for days, and a prepared attempt must not wait that long.
         Patience::Older(meta) => holder.commit_id.is_some() || (holder.start <= meta.start && !holder.detached),
         Patience::Below(at) => holder.commit_id.is_some_and(|id| id < at),

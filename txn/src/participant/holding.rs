@@ -135,7 +135,10 @@ impl Participant {
         let mut batch = EntryBatch::default();
         invariant!(self.state.lock().frozen, "locks are packed while they can change");
         self.pack_unclaimed(range, &mut batch);
-        let locks = self.state.lock().locks.pack(from);
+        let state = self.state.lock();
+        let mut locks = state.locks.pack(from);
+        locks.retain(|locks| state.pinned.released().all(|locker| locker != locks.owner.attempt));
+        drop(state);
         match (!locks.is_empty()).then(|| codec::encode(&Packed { range, locks })) {
             Some(packed) if packed.len() > MOST_BYTES => {
                 tracing::warn!(range = %self.range, bytes = packed.len(), "too many locks to hand on");

@@ -10,6 +10,7 @@ use super::holding::MOST_BYTES;
 use super::propose::{Entry, Latched};
 use super::registers::latch_key;
 use super::service::{Halt, Participant};
+use super::state::State;
 use crate::Attempt;
 use crate::api::{Prepare, RecordKey, Reply, Write};
 use crate::lock::{Holder, Own, Travelling};
@@ -57,23 +58,26 @@ impl Participant {
         Some(self.put_prepared_locks(batch, (record, locker), &prepare.writes, prepare.own()))
     }
 
-    /// Stores the locks that a detached attempt has reclaimed after its vote, which found none.
+    /// Stores the locks that `locker` has reclaimed after the vote of a detached attempt, which found none.
     pub(super) async fn store_reclaimed_locks(
         self: &Arc<Self>,
         view: &ReplicaView,
         attempt: Attempt,
+        locker: Attempt,
     ) -> Result<(), Halt> {
         let voted = self.admit(view, attempt, |state| {
             let is_open = |holder: &&Holder| holder.locked.is_some() && !holder.state.is_decided();
             let holder = state.intents.holders().filter(is_open).find(|holder| holder.record.attempt == attempt);
             let Some(record) = holder.map(|holder| holder.record.clone()) else { return Ok(None) };
-            state.admit_resolution(attempt, &latch_key(&record)).map(|()| Some(record))
+            state.admit_resolution(attempt, &latch_key(&record))?;
+            state.pinned.pin(locker, &record);
+            Ok(Some(record))
         });
         // A split may have separated the locks from the record.
         let record = voted.await?.ok_or_else(|| Box::new(Reply::LocksLost))?;
         let latched = Some(Latched::new(self, latch_key(&record), Vec::new()));
         let mut batch = EntryBatch::default();
-        let span = self.put_prepared_locks(&mut batch, (&record, attempt), &[], [attempt; 2]);
+        let span = self.put_prepared_locks(&mut batch, (&record, locker), &[], [attempt; 2]);
         let entry = Entry { latched, ..Entry::new(view.descriptor.generation, batch) };
         self.propose(entry, move |state| state.intents.cover_locks(&record, span)).await.map(drop)
     }
@@ -122,5 +126,18 @@ impl Participant {
             }
         }
         Ok(undecided)
+    }
+}
+
+impl State {
+    /// Installs stored locks at a new leader. Unless their predecessor has handed all of them over, they end with their vote.
+    pub fn load_prepared(&mut self, PreparedLocks { record, locks }: PreparedLocks) {
+        let Some(locks) = locks else { return };
+        let locker = locks.owner.attempt;
+        self.pinned.pin(locker, &record);
+        if self.locks.grant_of(locker).is_none() {
+            self.locks.unpack(vec![locks]);
+            self.pinned.release(locker);
+        }
     }
 }

@@ -15,7 +15,8 @@
 //! The locks get a new grant, since the old leader may still run and add locks under the old one. A reclaimed lock counts as a use of
 //! its key, so it refuses a rival whom that leader has served later.
 //!
-//! A release needs no entry if the holder's gateway has ended the attempt, or if its detached vote is decided.
+//! A release needs no entry if the holder's gateway has ended the attempt. Locks that a leader has only from a detached vote are not
+//! live in its GRANTS, since it frees them with that vote while their transaction may go on.
 //!
 //! Invariant: a grant whose locks this leader has taken away is not live in GRANTS.
 //! Invariant: one entry at a time rewrites GRANTS.
@@ -84,7 +85,8 @@ impl Participant {
             batch.delete(Keyspace::Local, passed);
         }
         if logs_revocations {
-            let locks = handed_over.iter().chain(prepared.iter().filter_map(|prepared| prepared.locks.as_ref()));
+            let stored = prepared.iter().filter(|_| planted("stored-locks-live"));
+            let locks = handed_over.iter().chain(stored.filter_map(|prepared| prepared.locks.as_ref()));
             let newest = Grant { range: self.range, term: self.term, number: 0 };
             self.put_grants(&LiveGrants { newest, held: locks.map(Travelling::grant).collect() }, batch);
         }
@@ -103,7 +105,7 @@ impl Participant {
         invariant!(state.frozen && !state.is_revoking(), "two entries rewrite the live grants");
         if state.logs_revocations {
             let shared: Vec<Attempt> = state.locks.shared_attempts().collect();
-            self.put_grants(&state.locks.live_grants(&shared), batch);
+            self.put_grants(&state.live_grants(&shared), batch);
         }
     }
 
@@ -161,8 +163,8 @@ impl Participant {
         let grant = reclaiming.await?;
         self.current(view.descriptor.generation)?;
         let grant = grant.ok_or_else(|| Box::new(Reply::LocksLost))?;
-        if claim.is_detached {
-            self.store_reclaimed_locks(view, attempt).await?;
+        if let Some(voter) = claim.detached {
+            self.store_reclaimed_locks(view, voter, attempt).await?;
         }
         tracing::debug!(range = %self.range, %attempt, locks = claim.locks.len(), "locks reclaimed");
         Ok(Reply::Reclaimed(grant))
@@ -191,7 +193,12 @@ impl State {
             self.not_frozen()?;
         }
         self.admit_record(Attempt::default(), GRANTS_LATCH)?;
-        Ok(Some((self.locks.live_grants(&holders), holders)))
+        Ok(Some((self.live_grants(&holders), holders)))
+    }
+
+    /// The value of GRANTS after these attempts have lost their locks.
+    fn live_grants(&self, revoked: &[Attempt]) -> LiveGrants {
+        self.locks.live_grants(&Vec::from_iter(self.pinned.released().chain(revoked.iter().copied())))
     }
 
     /// Grants the claimed locks if the evidence allows it.

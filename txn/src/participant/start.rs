@@ -5,6 +5,7 @@
 //! that case the oracle first skips to the floor: otherwise writers would be refused until the IDs reached it, and an
 //! ID would count as handed out that is not.
 
+use super::prepared_locks::PreparedLocks;
 use super::propose::{Applied, Entry};
 use super::service::{Halt, Participant};
 use super::state::Floors;
@@ -77,7 +78,7 @@ impl Participant {
         }
         let prepared =
             self.load_prepared_locks(&view.descriptor.span, &mut batch).map_err(|error| self.failed(error))?;
-        let mut locks = locks.unwrap_or_default();
+        let locks = locks.unwrap_or_default();
         self.inherit((&locks, &prepared), floor, &mut batch).map_err(|error| self.failed(error))?;
         if let Applied::Guard(_) = self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await? {
             return Ok(false);
@@ -85,15 +86,13 @@ impl Participant {
         self.lease.keep_floor();
         let mut holders = self.stored_holders(&view.descriptor.span).map_err(|error| self.failed(error))?;
         holders.extend(self.stored_arbiters(&view.descriptor.span).map_err(|error| self.failed(error))?);
-        for prepared in prepared {
-            let locked = Some(prepared.span());
-            let holder = self.stored_holder(prepared.record, Keys::default()).map_err(|error| self.failed(error))?;
-            holders.push(Holder { locked, ..holder });
-            locks.extend(prepared.locks);
+        for prepared in &prepared {
+            let holder = self.stored_holder(prepared.record.clone(), Keys::default());
+            holders.push(Holder { locked: Some(prepared.span()), ..holder.map_err(|error| self.failed(error))? });
         }
         let floors = self.stored_floors().map_err(|error| self.failed(error))?;
         self.collected.store(floors.history.0, Ordering::Release);
-        self.install(floor, floors, holders, locks);
+        self.install((floor, floors), holders, locks, prepared);
         if self.is_marked(UNFLUSHED)? {
             self.runtime.spawn(self.clone().await_flush(view.descriptor.generation));
         }
@@ -149,7 +148,13 @@ impl Participant {
         Ok(Holder { detached, commit_id, fill_id, ..Holder::new(record, &header, keys) })
     }
 
-    fn install(&self, floor: TxnId, floors: Floors, holders: Vec<Holder>, locks: Vec<Travelling>) {
+    fn install(
+        &self,
+        (floor, floors): (TxnId, Floors),
+        holders: Vec<Holder>,
+        locks: Vec<Travelling>,
+        prepared: Vec<PreparedLocks>,
+    ) {
         let now = self.runtime.now();
         // Give gateways that have not yet asked this node for a lock time to send a heartbeat.
         locks.iter().for_each(|locks| self.gateways.heard(locks.owner.attempt));
@@ -162,7 +167,7 @@ impl Participant {
         for holder in holders.into_iter().filter(|_| !planted("intents-unloaded")) {
             state.hold(holder, now);
         }
-        state.pinned.release_all();
+        prepared.into_iter().for_each(|prepared| state.load_prepared(prepared));
         self.watch(&mut state);
     }
 }

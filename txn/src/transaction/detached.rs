@@ -163,7 +163,11 @@ impl Transaction {
     ) -> Result<Result<TxnId, Abort>> {
         let recorder = Recorder::new(self.client.router().runtime());
         let voted = match self.lay(parts, outside, Some(name), &recorder).await {
-            Ok(Ok(plan)) => Ok(self.client.coordinator().prepare(&plan, self, &recorder).await),
+            Ok(Ok(plan)) => {
+                let voted = self.client.coordinator().prepare(&plan, self, &recorder).await;
+                self.taken = plan.into_taken();
+                Ok(voted)
+            }
             Ok(Err(abort)) => Ok(Err(abort)),
             Err(error) => Err(error),
         };

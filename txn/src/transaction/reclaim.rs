@@ -49,7 +49,7 @@ impl Transaction {
 
     /// The transaction as the claimant in a check of its locks at this commit ID, or at 0 if it has none.
     pub(super) fn claimant(&self, commit_id: TxnId) -> Claimant<'_> {
-        Claimant { taken: &self.taken, commit_id, is_detached: false }
+        Claimant { taken: &self.taken, commit_id, detached: None }
     }
 
     /// Reclaims the locks in all ranges that have lost them, and goes on under their new grants. No answer that names an earlier

@@ -44,6 +44,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("a_commit_in_flight_keeps_the_locks_that_it_does_not_write"),
     },
     Mutation {
+        name: "stored-locks-live",
+        what: "a transaction reclaims a row lock that a rival has held after its detached vote was aborted",
+        finder: Finder::Test("locks_that_ended_with_a_detached_vote_stay_lost"),
+    },
+    Mutation {
         name: "reclaimer-unnoted",
         what: "the next holder of a row lock commits below one that has reclaimed it",
         finder: Finder::Test("the_next_holder_commits_after_one_that_has_reclaimed"),

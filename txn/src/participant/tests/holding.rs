@@ -117,7 +117,7 @@ async fn a_commit_that_fails_after_passing_on_a_lock_loses_its_claim() {
             start: meta.start,
             locks: Vec::new(),
             commit_id: TxnId(0),
-            is_detached: false,
+            detached: None,
         })
     };
     assert_eq!(world.ask(LEFT, claim(lost, writer)).await, Reply::LocksLost);

@@ -35,6 +35,11 @@ fn vote_frees_locks() {
 }
 
 #[test]
+fn stored_locks_live() {
+    assert_noticed("stored-locks-live", reclaim::locks_that_ended_with_a_detached_vote_stay_lost);
+}
+
+#[test]
 fn reclaimer_unnoted() {
     assert_noticed("reclaimer-unnoted", reclaim::the_next_holder_commits_after_one_that_has_reclaimed);
 }

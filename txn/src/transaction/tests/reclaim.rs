@@ -1,10 +1,10 @@
 //! Locks whose leader is cut off, and runs on.
 
-use super::world::{World, key};
-use crate::api::{Extent, LockClass, LockTerms, Read, Reply, Request};
+use super::world::{World, key, vote};
+use crate::api::{Extent, LockClass, LockTerms, Prepare, Read, Reply, Request};
 use crate::{
-    Client, CommitPath, CommitProtocol, Error, First, Isolation, LockMode, LockWait, Reason, RetryReason, Transaction,
-    TxnOptions,
+    Client, CommitPath, CommitProtocol, Detach, Error, First, Isolation, LockMode, LockWait, Reason, RetryReason,
+    Transaction, TxnOptions,
 };
 use quorate_storage::RangeId;
 use std::time::Duration;
@@ -14,14 +14,25 @@ const LOST: Error = Error::Retry(RetryReason::LocksLost);
 /// The range of the first keys.
 const RANGE: RangeId = RangeId(4);
 const ELECTION: Duration = Duration::from_secs(5);
+/// The key of a detached transaction's record.
+const NAME: &[u8] = b"\x03bx";
+
+/// Starts the heartbeats of all gateways.
+fn announce(world: &World) {
+    for client in world.clients.clone() {
+        world.runtime.spawn(async move { client.run().await });
+    }
+}
+
+fn leader_of(world: &World) -> usize {
+    world.clients.iter().position(|client| client.router().is_local(RANGE)).unwrap()
+}
 
 /// Three nodes with heartbeats, the index of the first range's leader, and the gateway of another node.
 async fn cluster(seed: u64) -> (World, usize, Client) {
     let world = World::new(seed, 3).await;
-    for client in world.clients.clone() {
-        world.runtime.spawn(async move { client.run().await });
-    }
-    let leader = world.clients.iter().position(|client| client.router().is_local(RANGE)).unwrap();
+    announce(&world);
+    let leader = leader_of(&world);
     let gateway = world.clients[(leader + 1) % 3].clone();
     (world, leader, gateway)
 }
@@ -75,6 +86,72 @@ pub(super) async fn a_commit_in_flight_keeps_the_locks_that_it_does_not_write() 
     world.hub.heal();
     writer.await.unwrap().unwrap();
     assert_eq!(waiter.await.unwrap(), Ok(None));
+}
+
+/// Has a detached attempt vote for a write of this key. It has no record, so recovery aborts it.
+async fn vote_detached(gateway: &Client, txn: &Transaction, written: &[u8]) {
+    let request = || match vote(txn, &[written.to_vec()], 0, None) {
+        Request::CanCommit(prepare) => Request::CanCommit(Prepare { detached: Some(NAME.to_vec()), ..prepare }),
+        other => other,
+    };
+    gateway.router().send_to_key(written, request).await.unwrap();
+}
+
+/// Whether another transaction would have to wait for the lock on this key.
+async fn is_locked(gateway: &Client, locked: &[u8]) -> bool {
+    let mut other = gateway.begin(TxnOptions::default()).await.unwrap();
+    let granted = other.get(locked, Some((LockMode::Update, LockWait::NoWait))).await;
+    other.rollback().await;
+    granted == Err(Error::LockNotAvailable { key: locked.to_vec() })
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn locks_that_ended_with_a_detached_vote_stay_lost() {
+    // The gateway is never cut off, since it has no replica of the range.
+    let world = World::with_a_range_apart(87, 3).await;
+    announce(&world);
+    let (gateway, mutex) = (&world.clients[3], key(0, "mutex"));
+    let mut txn = holder(gateway, &mutex).await;
+    vote_detached(gateway, &txn, &mutex).await;
+    depose(&world, leader_of(&world)).await;
+    world.hub.heal();
+    holder(gateway, &mutex).await.commit().await.unwrap();
+    world.runtime.sleep(ELECTION).await;
+    depose(&world, leader_of(&world)).await;
+    assert_eq!(txn.reclaim_locks().await, Err(LOST));
+}
+
+#[tokio::test(start_paused = true)]
+async fn locks_that_were_handed_over_outlast_a_detached_vote() {
+    let (world, _, gateway) = cluster(88).await;
+    let mutex = key(0, "mutex");
+    let txn = holder(&gateway, &mutex).await;
+    vote_detached(&gateway, &txn, &mutex).await;
+    world.hand_over(RANGE).await;
+    // This read waits for the abort.
+    assert_eq!(world.value(&mutex).await, None);
+    assert!(is_locked(&gateway, &mutex).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_later_attempt_is_prepared_with_the_locks_that_it_reclaims() {
+    let (world, leader, gateway) = cluster(89).await;
+    let mutex = key(0, "mutex");
+    let mut txn = holder(&gateway, &mutex).await;
+    [key(1, "b"), key(2, "c")].into_iter().for_each(|key| txn.put(key, Vec::new()));
+    let (first, third) = (txn.attempt(), &world.clients[(leader + 2) % 3]);
+    depose(&world, leader).await;
+    world.hub.heal();
+    world.runtime.sleep(ELECTION).await;
+    assert_eq!(third.router().split(&key(1, "a"), false).await.unwrap().0, Reply::Ok);
+    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(Detach::Prepared(_))));
+    assert_ne!(txn.attempt(), first);
+    world.runtime.sleep(ELECTION).await;
+    assert!(is_locked(third, &mutex).await);
+    world.hand_over(RANGE).await;
+    assert!(is_locked(third, &mutex).await);
+    third.end_detached(NAME, txn.attempt(), false).await.unwrap();
+    assert!(!is_locked(third, &mutex).await);
 }
 
 #[tokio::test(start_paused = true)]
