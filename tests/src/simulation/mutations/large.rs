@@ -61,7 +61,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "unfilled-recovered",
         what: "recovery commits an attempt whose rows are not all written",
-        finder: Finder::Seed { workload: "large", seed: 16, within: Some(1_000) },
+        finder: Finder::Seed { workload: "large", seed: 20, within: Some(1_000) },
     },
     Mutation {
         name: "committed-unnoted",
