@@ -18,6 +18,7 @@ use super::options::{Isolation, Mark};
 use super::overlay::NEWEST;
 use crate::TxnId;
 use crate::error::{Error, Result};
+use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use std::ops::{Deref, DerefMut};
 
@@ -120,6 +121,11 @@ impl Transaction {
     /// A large transaction's spilled writes cannot be read from disk.
     pub fn written_since(&self, key: &[u8], snapshot: Snapshot) -> Result<Option<u64>> {
         self.overlay.first_write(key, snapshot.writes)
+    }
+
+    /// Whether the transaction may have written a key of `span`.
+    pub fn may_have_written(&self, span: &Span) -> bool {
+        self.overlay.may_overlap(span)
     }
 
     /// Whether a statement inside another must call [`Transaction::catch_up_inside`], since rows were locked after S was chosen.

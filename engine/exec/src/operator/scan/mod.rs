@@ -13,9 +13,9 @@
 //! A page and a part are bounded in bytes. The rows of one come out before the next is read. Values that the plan hardly
 //! uses are not parsed, or not fetched (uses.rs, sieve.rs).
 //!
-//! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
-//! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
-//! depends on the rows that it locked, not on those that it looked at.
+//! Locks: a primary scan without residual filter locks in the read itself, unless it has a limit and may meet own writes.
+//! Otherwise rows are read first and those that pass the filter are locked and read again, since their newest versions may
+//! differ. With SKIP LOCKED, the transaction depends on the rows that it locked, not on those that it looked at.
 //!
 //! A scan locks only if all its rows come out of the query, and no more than its limit. Otherwise `lock.rs` does.
 
@@ -246,14 +246,15 @@ impl ScanOperator {
         span: Span,
         context: &mut Context<'_>,
     ) -> Result<Vec<Row>> {
-        let in_scan = layout.is_primary && scan.filter.is_none();
+        let in_scan = layout.is_primary && scan.filter.is_none() && locks_rows(scan, context);
+        // A range does not know the transaction's writes, so it cannot tell which rows are the first.
+        let reads_first = in_scan && self.at_once().is_some() && context.txn.may_have_written(&span);
         let limit = match self.at_once() {
-            Some(most) if scan.filter.is_none() => most.min(MAX_PAGE),
+            Some(most) if scan.filter.is_none() && !(reads_first && scan.skips_locked()) => most.min(MAX_PAGE),
             _ => self.page,
         };
         let most = context.env.settings.derived().scan_page_rows as u64;
-        let (limit, locks) = (limit.min(most), locks_rows(scan, context));
-        let lock = lock_request(scan.lock).filter(|_| in_scan && locks);
+        let (limit, lock) = (limit.min(most), lock_request(scan.lock).filter(|_| in_scan && !reads_first));
         let looks_only = lock.is_none() && scan.skips_locked();
         let request = quorate_txn::Scan { span, limit: Some(limit), reverse: scan.reverse, lock, looks_only };
         let used = if layout.is_primary { &layout.used } else { &None };
@@ -291,6 +292,10 @@ impl ScanOperator {
             && self.matches.as_ref().is_some_and(|matches| matches.reads_no_rows)
         {
             return page.pairs.iter().map(|(key, _)| layout.decode_entry(parts, key, &[])).collect();
+        }
+        if reads_first {
+            self.found = Vec::from_iter(page.pairs.iter().map(|(key, _)| key.to_vec())).into_iter();
+            return Ok(Vec::new());
         }
         self.entries = page.pairs.into_iter();
         self.take_entries(scan, layout, context).await
