@@ -242,3 +242,36 @@ fn skip_locked_strengthens_the_lock_of_an_updated_row_or_skips_it() {
         }
     });
 }
+
+#[test]
+fn own_writes_do_not_make_a_limit_lock_more_rows() {
+    scene("", async |_, mut worker, mut other| {
+        worker.run("INSERT INTO t VALUES (2, 0), (3, 0), (4, 0)").await;
+        let free = "SELECT sum(id) FROM (SELECT id FROM t FOR UPDATE SKIP LOCKED) free";
+        for (write, first, sum) in [
+            ("DELETE FROM t WHERE id = 3", 1, 2 + 4),
+            ("DELETE FROM t WHERE id IN (1, 4)", 2, 3),
+            ("INSERT INTO t VALUES (0, 0)", 0, 1 + 2 + 3 + 4),
+        ] {
+            for wait in ["", "NOWAIT", "SKIP LOCKED"] {
+                worker.run(&format!("{READ_COMMITTED}; {write}")).await;
+                let take = format!("SELECT id FROM t ORDER BY id LIMIT 1 FOR UPDATE {wait}");
+                assert_eq!([worker.number(&take).await, other.number(free).await], [first, sum], "{write} {wait}");
+                worker.run("ROLLBACK").await;
+            }
+        }
+    });
+}
+
+#[test]
+fn a_wait_that_was_given_up_in_a_savepoint_gets_no_lock_later() {
+    scene("", async |_, mut waiter, mut holder| {
+        let lock = "SELECT FROM t WHERE id = 1 FOR UPDATE";
+        holder.run(&format!("{READ_COMMITTED}; {lock}")).await;
+        waiter.run(&format!("{READ_COMMITTED}; SET LOCAL lock_timeout = '100ms'; SAVEPOINT s")).await;
+        assert_eq!(waiter.code(lock).await, "55P03");
+        waiter.run("ROLLBACK TO s").await;
+        holder.run("COMMIT").await;
+        assert_eq!(holder.code(&format!("{lock} NOWAIT")).await, "");
+    });
+}

@@ -211,7 +211,8 @@ impl LockTable {
         self.grant_of(holding.owner) == Some(holding.grant)
     }
 
-    /// Releases the locks taken by requests of an order in `(after, up_to]`; an earlier, weaker lock stays.
+    /// Releases the locks taken by requests of an order in `(after, up_to]`; an earlier, weaker lock stays. Such a request that
+    /// still waits for a row was cancelled at its gateway, and is woken as unlocked.
     pub fn release_since(&mut self, attempt: Attempt, after: u32, up_to: u32) -> Vec<Wake> {
         let mut wakes = Vec::new();
         let Some(known) = self.attempts.get_mut(&attempt) else { return wakes };
@@ -224,7 +225,13 @@ impl LockTable {
             let latest = |hold: &Hold| if super::is_of_table(&key) { hold.renewed } else { hold.order };
             let given_back = |hold: &Hold| hold.owner.attempt == attempt && hold.order > after && latest(hold) <= up_to;
             entry.holders.retain(|hold| !given_back(hold));
-            let (changed, known) = (entry.holders.len() < before, entry.knows(attempt));
+            let mut changed = entry.holders.len() < before;
+            for waiter in entry.waiters.extract_if(.., |it| super::is_of_table(&key) && given_back(&it.wanted)) {
+                self.waiting.remove(&waiter.ticket);
+                wakes.push(Wake::Unlocked(waiter.ticket));
+                changed = true;
+            }
+            let known = entry.knows(attempt);
             if changed {
                 self.settle(&key, &mut wakes);
             }
