@@ -32,6 +32,8 @@ const KEPT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(5);
 /// Maximum rounds for a range whose leader or members change meanwhile.
 const ROUNDS: usize = 3;
+/// Number of ranges that are hashed at once. A small one spends its time waiting for the heartbeat that lets followers apply the entry.
+const AT_ONCE: usize = 4;
 
 /// Known since `Feature::Backups`.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
@@ -134,13 +136,27 @@ impl Inner {
         }
         let (mut census, mut findings, mut from) = (self.census().await?, Vec::new(), span.start.clone());
         let (mut ranges, mut replicas, mut round, mut judged) = (0, 0, 1, BTreeMap::new());
+        let mut ahead: Vec<(RangeDescriptor, BTreeMap<NodeId, Reply>)> = Vec::new();
         while from < span.end {
             let found = census.ranges.iter().rfind(|range| range.descriptor.span.start <= from);
             let Some(range) = found.map(|range| range.descriptor.clone()).filter(|it| it.span.contains(&from)) else {
                 findings.push(finding("ranges".to_owned(), Verdict::NotChecked, "a range is not listed".to_owned()));
                 break;
             };
-            let digests = self.digests(&range, &census.answering).await;
+            let digests = if round > 1 {
+                self.digests(&range, &census.answering).await
+            } else if let Some(at) = ahead.iter().position(|(known, _)| *known == range) {
+                ahead.swap_remove(at).1
+            } else {
+                let listed = census.ranges.iter().map(|listed| &listed.descriptor);
+                let later = listed.filter(|later| range.span.end <= later.span.start && later.span.start < span.end);
+                let hash = |later| self.digests(later, &census.answering);
+                let later = Vec::from_iter(later.take(AT_ONCE - 1));
+                let hashing = join_all(Vec::from_iter(later.iter().copied().map(hash)));
+                let (digests, of_later) = futures::join!(hash(&range), hashing);
+                ahead = later.into_iter().cloned().zip(of_later).collect();
+                digests
+            };
             let expected = range.replicas.iter().filter(|it| census.answering.contains(&it.node)).count();
             let has_split = digests.values().any(|it| matches!(it, Reply::Digest(span, _) if *span != range.span));
             judge(&range, &digests, &mut judged);
