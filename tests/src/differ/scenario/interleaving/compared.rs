@@ -37,6 +37,8 @@ struct Player<'a> {
     may_hold_unchanged: [bool; SESSIONS],
     /// Whether PostgreSQL has got one of those steps late.
     has_restarted: [bool; SESSIONS],
+    /// Whether that transaction has rolled back to a savepoint.
+    has_rolled_back: [bool; SESSIONS],
 }
 
 pub(super) async fn play(
@@ -45,8 +47,18 @@ pub(super) async fn play(
     restarts: &Restarts,
     outcome: &mut Outcome,
 ) -> Result<(), Stop> {
-    let (waiter, may_hold_unchanged, has_restarted) = Default::default();
-    let mut player = Player { postgres, quorate, steps, restarts, outcome, waiter, may_hold_unchanged, has_restarted };
+    let (waiter, may_hold_unchanged, has_restarted, has_rolled_back) = Default::default();
+    let mut player = Player {
+        postgres,
+        quorate,
+        steps,
+        restarts,
+        outcome,
+        waiter,
+        may_hold_unchanged,
+        has_restarted,
+        has_rolled_back,
+    };
     for (at, step) in steps.iter().enumerate() {
         let are_locks_known = player.waiter.is_none_or(|waiter| steps[waiter].note("one lock").is_some());
         if player.quorate.accepts(step) && (are_locks_known || step.releases_locks()) {
@@ -79,7 +91,9 @@ impl Player<'_> {
         if !self.quorate.is_in_transaction(step.session) {
             self.may_hold_unchanged[step.session] = false;
             self.has_restarted[step.session] = false;
+            self.has_rolled_back[step.session] = false;
         }
+        self.has_rolled_back[step.session] |= step.sql.contains("ROLLBACK TO");
         if let Some(waiter) = self.waiter
             && step.releases_locks()
             && self.quorate.waits_for(steps[waiter].session, step.session)
@@ -162,7 +176,7 @@ impl Player<'_> {
         self.postgres.observer.column(&probe).await.is_ok_and(|answer| answer == ["t"])
     }
 
-    /// Whether a shared lock waits in PostgreSQL only for other waiters, or gives up beside one, right after a partial rollback.
+    /// Whether a shared lock waits in PostgreSQL only for other waiters, or gives up beside one, after a partial rollback.
     fn is_behind_waiter(&self, session: usize, expected: &[Progress], actual: &Progress) -> bool {
         let says = |session, words| self.outcome.last_step(session).is_some_and(|step| step.sql.contains(words));
         let is_queued = expected[session].waits()
@@ -171,7 +185,7 @@ impl Player<'_> {
         let gives_up = skips || expected[session].state() == Some("55P03");
         (is_queued || gives_up && self.beside(session).any(|other| expected[other].waits()))
             && says(session, " SHARE")
-            && self.beside(session).any(|other| says(other, "ROLLBACK TO"))
+            && self.beside(session).any(|other| self.has_rolled_back[other])
     }
 
     /// Whether a session's statement may have met a lock of a transaction with a restart.
