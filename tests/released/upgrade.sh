@@ -19,6 +19,7 @@ upgrade() { # PROGRAM
   before=$(version 1)
   quorate=$newest begin_tpcc run 1 2 3
   writers=$! quorate=$1
+  await holds 1 "SELECT count(*) > $(orders 1) + 20 FROM orders"
   for n in 1 2 3; do
     [ "$(version "$n")" = "$before" ] || fail "the version has risen before node $n was upgraded"
     stop "$n"
