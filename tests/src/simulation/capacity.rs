@@ -1,4 +1,4 @@
-//! Clients on every node use the rows of one table, and the [ledger](super::ledger) shows what each node pays for that.
+//! Clients on every node use the rows of one table, and the ledger shows what each node pays for that.
 //!
 //! With a machine for each node, the busiest one limits the cluster. So the capacity is the number of statements over that node's
 //! CPU time.

@@ -4,7 +4,7 @@
 //!   sickness   ├────────────────────── 30 to 60 s ──────────────────────┤
 //!   probes     ├────── grace, 20 s ──────┼──────────── judged ──────────┤
 //! ```
-//! A grey fault strikes twice. The first time is amid the other faults of its plan, where only safety is checked ([`strike`]). The
+//! A grey fault strikes twice. The first time is amid the other faults of its plan, where only safety is checked (`strike`). The
 //! second time it is alone in a cluster that has healed ([`endure`]). Every range then has a sound majority, and any two nodes are
 //! connected directly or through a third, so the sound nodes must lead all keys and commit promptly.
 //!

@@ -51,7 +51,7 @@ impl Unit {
 /// Reads the totals of the units that a node or its disk counts.
 pub(super) type Counters = Box<dyn Fn() -> [(Unit, u64); 3] + Send>;
 
-/// The units that a node was charged, in the order of [`Unit::ALL`].
+/// The units that a node was charged, in the order of `Unit::ALL`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Bill(pub [u64; 5]);
 
