@@ -73,7 +73,7 @@ fn a_session_at_the_prompt() {
     terminal.enter("\\e", "66630");
     terminal.enter("select count(*) * 11 from t\r\\! expr 700 + 77", "777");
     terminal.enter("where n < 4;", "33\r\n");
-    terminal.enter("help", "paged:  \\gexec");
+    terminal.enter("help", "paged:  \\gset");
     terminal.enter("quit", "\n");
     assert!(terminal.0.wait().unwrap().success());
 }
