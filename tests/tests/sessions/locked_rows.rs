@@ -264,6 +264,27 @@ fn own_writes_do_not_make_a_limit_lock_more_rows() {
 }
 
 #[test]
+fn a_limit_beside_own_writes_goes_on_with_a_changed_row() {
+    scene("", async |_, mut worker, mut holder| {
+        let take = "BEGIN; INSERT INTO t VALUES (9, 0); SELECT FROM t ORDER BY id LIMIT 1 FOR UPDATE; COMMIT";
+        let change = ["UPDATE t SET n = 1 WHERE id = 1", "SELECT 1"];
+        assert_eq!(beside(&mut worker, take, &mut holder, change).await, ["", ""]);
+    });
+}
+
+#[test]
+fn a_limit_passes_many_own_deletions_in_both_directions() {
+    scene("", async |_, mut worker, _| {
+        worker.run("INSERT INTO t SELECT id, 0 FROM generate_series(2, 40) id").await;
+        worker.run(&format!("{READ_COMMITTED}; DELETE FROM t WHERE id NOT BETWEEN 15 AND 25")).await;
+        for (order, sum) in [("ASC", 15 + 16), ("DESC", 25 + 24)] {
+            let take = format!("SELECT sum(id) FROM (SELECT id FROM t ORDER BY id {order} LIMIT 2 FOR UPDATE) taken");
+            assert_eq!(worker.number(&take).await, sum);
+        }
+    });
+}
+
+#[test]
 fn a_wait_that_was_given_up_in_a_savepoint_gets_no_lock_later() {
     scene("", async |_, mut waiter, mut holder| {
         let lock = "SELECT FROM t WHERE id = 1 FOR UPDATE";

@@ -156,7 +156,9 @@ impl Overlay {
     /// extra stored pairs. Later writes are ignored, so that a short scan stays cheap however much is written.
     pub fn deletes_ahead(&self, span: &Span, reverse: bool, wanted: usize, before: u64) -> usize {
         let near = self.journal.range(span, self.in_journal(before)).near(wanted.saturating_add(LOOK_AHEAD), reverse);
-        near.filter(|write| write.value.is_none()).count()
+        // No stored pair could take the place of the span's last key.
+        let is_last = |key: &[u8]| if reverse { span.start == key } else { span.end.strip_suffix(&[0]) == Some(key) };
+        near.filter(|write| write.value.is_none() && !is_last(write.key)).count()
     }
 
     /// The pairs that a scan of `span` sees when the ranges returned `stored` for it, in the order of the scan, and the part of the

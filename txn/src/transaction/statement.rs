@@ -123,9 +123,12 @@ impl Transaction {
         self.overlay.first_write(key, snapshot.writes)
     }
 
-    /// Whether the transaction may have written a key of `span`.
-    pub fn may_have_written(&self, span: &Span) -> bool {
-        self.overlay.may_overlap(span)
+    /// The first key of `span` that the transaction has written, in ascending or descending order.
+    ///
+    /// # Errors
+    /// As [`Transaction::written_since`].
+    pub fn first_written(&self, span: &Span, reverse: bool) -> Result<Option<Vec<u8>>> {
+        Ok(self.overlay.iter(span, reverse).advance()?.map(|write| write.key.to_vec()))
     }
 
     /// Whether a statement inside another must call [`Transaction::catch_up_inside`], since rows were locked after S was chosen.

@@ -13,9 +13,9 @@
 //! A page and a part are bounded in bytes. The rows of one come out before the next is read. Values that the plan hardly
 //! uses are not parsed, or not fetched (uses.rs, sieve.rs).
 //!
-//! Locks: a primary scan without residual filter locks in the read itself, unless it has a limit and may meet own writes.
-//! Otherwise rows are read first and those that pass the filter are locked and read again, since their newest versions may
-//! differ. With SKIP LOCKED, the transaction depends on the rows that it locked, not on those that it looked at.
+//! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
+//! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
+//! depends on the rows that it locked, not on those that it looked at.
 //!
 //! A scan locks only if all its rows come out of the query, and no more than its limit. Otherwise `lock.rs` does.
 
@@ -52,6 +52,8 @@ use std::sync::Arc;
 
 /// Entries of the first page of a scan without limit; at least doubled from page to page.
 const FIRST_PAGE: u64 = 256;
+/// Number of the transaction's writes at which a scan that locks only its first rows ends a page. Each costs a request.
+const MAX_CUTS: u8 = 8;
 /// Minimum entries of the first page if there is a limit and a row must be fetched for each.
 const FIRST_FETCHES: u64 = 16;
 /// Entries of later pages at most.
@@ -79,6 +81,8 @@ pub struct ScanOperator {
     /// It locks for a caller that may stop after any row.
     is_on_demand: bool,
     returned: u64,
+    /// Pages that have ended at a write of the transaction.
+    cuts: u8,
     pub(super) evaluation: Evaluation,
     skipping: skip::Skipping,
     /// The search of inverted indexes, if it narrows the scan.
@@ -105,6 +109,7 @@ impl ScanOperator {
             found: Keys::default(),
             is_on_demand: false,
             returned: 0,
+            cuts: 0,
             evaluation: Evaluation::Gateway(0),
             skipping: Default::default(),
             matches: None,
@@ -246,15 +251,16 @@ impl ScanOperator {
         span: Span,
         context: &mut Context<'_>,
     ) -> Result<Vec<Row>> {
-        let in_scan = layout.is_primary && scan.filter.is_none() && locks_rows(scan, context);
-        // A range does not know the transaction's writes, so it cannot tell which rows are the first.
-        let reads_first = in_scan && self.at_once().is_some() && context.txn.may_have_written(&span);
+        let in_scan = layout.is_primary && scan.filter.is_none();
         let limit = match self.at_once() {
-            Some(most) if scan.filter.is_none() && !(reads_first && scan.skips_locked()) => most.min(MAX_PAGE),
+            Some(most) if scan.filter.is_none() => most.min(MAX_PAGE),
             _ => self.page,
         };
         let most = context.env.settings.derived().scan_page_rows as u64;
-        let (limit, lock) = (limit.min(most), lock_request(scan.lock).filter(|_| in_scan && !reads_first));
+        let (limit, locks) = (limit.min(most), locks_rows(scan, context));
+        let lock = lock_request(scan.lock).filter(|_| in_scan && locks);
+        let locks_first = lock.is_some() && self.at_once().is_some();
+        let span = if locks_first { self.up_to_own_write(span, scan.reverse, context)? } else { span };
         let looks_only = lock.is_none() && scan.skips_locked();
         let request = quorate_txn::Scan { span, limit: Some(limit), reverse: scan.reverse, lock, looks_only };
         let used = if layout.is_primary { &layout.used } else { &None };
@@ -293,12 +299,25 @@ impl ScanOperator {
         {
             return page.pairs.iter().map(|(key, _)| layout.decode_entry(parts, key, &[])).collect();
         }
-        if reads_first {
-            self.found = Vec::from_iter(page.pairs.iter().map(|(key, _)| key.to_vec())).into_iter();
-            return Ok(Vec::new());
-        }
         self.entries = page.pairs.into_iter();
         self.take_entries(scan, layout, context).await
+    }
+
+    /// Cuts `span` after the transaction's first write in it, and leaves the rest for the next page. A range counts its limit in
+    /// stored rows, so beyond that write it might lock some that the scan does not return.
+    fn up_to_own_write(&mut self, span: Span, reverse: bool, context: &Context<'_>) -> Result<Span> {
+        if self.cuts == MAX_CUTS {
+            return Ok(span);
+        }
+        let Some(key) = context.txn.first_written(&span, reverse)? else { return Ok(span) };
+        let border = if reverse { key } else { Span::point(&key).end };
+        let (low, high) = (Span::new(span.start, border.clone()), Span::new(border, span.end));
+        let (first, rest) = if reverse { (high, low) } else { (low, high) };
+        if rest.start < rest.end {
+            self.spans.push_front(rest);
+        }
+        self.cuts += 1;
+        Ok(first)
     }
 
     /// The rows of the next part of `entries` that pass the filter. Those that must be locked first go to `found` instead.
