@@ -1,4 +1,10 @@
 //! The locks that outlast their gateway's release, because a detached attempt of their transaction has voted.
+//!
+//! A failed attempt to prepare leaves its locks to the next one, so the end of a vote alone frees nothing, and neither does the
+//! release that follows a successful one. This list only records both events; its caller changes the lock table.
+//!
+//! Invariant: a vote pins the locks of one attempt, and a pin without votes is removed.
+//! Invariant: pinned locks are given up for freeing only once they are released and all their votes are decided.
 
 use crate::Attempt;
 use crate::api::RecordKey;
