@@ -134,6 +134,18 @@ async fn locks_that_were_handed_over_outlast_a_detached_vote() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_later_attempt_waits_for_the_abort_of_its_own_detached_vote() {
+    let (_world, _, gateway) = cluster(90).await;
+    let mutex = key(0, "mutex");
+    let mut txn = holder(&gateway, &mutex).await;
+    vote_detached(&gateway, &txn, &mutex).await;
+    txn.become_attempt(gateway.next_attempt(txn.attempt().birth));
+    txn.put(mutex, Vec::new());
+    let detached = txn.detach(NAME, Vec::new()).await;
+    assert!(matches!(detached, Ok(Detach::Prepared(_))), "{detached:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_later_attempt_is_prepared_with_the_locks_that_it_reclaims() {
     let (world, leader, gateway) = cluster(89).await;
     let mutex = key(0, "mutex");
