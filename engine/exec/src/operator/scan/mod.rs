@@ -81,7 +81,7 @@ pub struct ScanOperator {
     /// It locks for a caller that may stop after any row.
     is_on_demand: bool,
     returned: u64,
-    /// Pages that have ended at a write of the transaction.
+    /// Spans that were cut at a write of the transaction.
     cuts: u8,
     pub(super) evaluation: Evaluation,
     skipping: skip::Skipping,
@@ -315,8 +315,8 @@ impl ScanOperator {
         let (first, rest) = if reverse { (high, low) } else { (low, high) };
         if rest.start < rest.end {
             self.spans.push_front(rest);
+            self.cuts += 1;
         }
-        self.cuts += 1;
         Ok(first)
     }
 
