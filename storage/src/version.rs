@@ -15,7 +15,8 @@
 //!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
 //!                                   CheckedTopN
 //!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
-//!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks
+//!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks, LoadReports, Gaps, LocalCopies,
+//!                                   StorageIds, BatchedVotes
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -124,6 +125,16 @@ pub enum Feature {
     Health,
     /// The entries and requests by which a transaction keeps its row locks when their leader is lost.
     ReclaimedLocks,
+    /// Reports that tell the planner how busy a node is, and who reads and writes its ranges.
+    LoadReports,
+    /// Reads by key whose misses say how far the keys behind them are absent too.
+    Gaps,
+    /// Learners that stay as copies of much-read ranges, and the promises and refreshes that a node's readers share.
+    LocalCopies,
+    /// Tables whose keys begin with another number than their OID, so that the partitions of a tenant lie together.
+    StorageIds,
+    /// Calls that carry the requests of one commit for several ranges, and are answered range by range.
+    BatchedVotes,
 }
 
 impl Feature {
@@ -168,7 +179,12 @@ impl Feature {
             | Feature::OperationRecords
             | Feature::NewerSchemas
             | Feature::Health
-            | Feature::ReclaimedLocks => 6,
+            | Feature::ReclaimedLocks
+            | Feature::LoadReports
+            | Feature::Gaps
+            | Feature::LocalCopies
+            | Feature::StorageIds
+            | Feature::BatchedVotes => 6,
         }
     }
 }
