@@ -2,7 +2,8 @@
 
 use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
 use quorate_bench::target::Target;
-use std::path::PathBuf;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -37,6 +38,33 @@ fn largest_table(server: &Server) -> PathBuf {
     tables.max_by_key(|table| table.metadata().map_or(0, |about| about.len())).unwrap()
 }
 
+/// Flips a byte in the middle of a file. Returns `false` if the file is gone.
+fn flip(file: &Path) -> bool {
+    let Ok(open) = std::fs::File::options().read(true).write(true).open(file) else { return false };
+    let (middle, mut byte) = (open.metadata().unwrap().len() / 2, [0]);
+    open.read_exact_at(&mut byte, middle).unwrap();
+    open.write_all_at(&[!byte[0]], middle).unwrap();
+    true
+}
+
+/// Damages the largest table of the third server, and returns it once a scrub has found it.
+///
+/// The server has only just joined. So a compaction or another image may replace the table first, and then its successor is damaged;
+/// or the table may come into use only after a scrub has begun, and then the next one finds it.
+async fn damage_found_by_scrub(cluster: &Cluster) -> PathBuf {
+    let (server, mut damaged) = (&cluster.servers[2], None::<PathBuf>);
+    for _ in 0..60 {
+        damaged =
+            damaged.filter(|file| file.exists()).or_else(|| Some(largest_table(server)).filter(|file| flip(file)));
+        assert_eq!(number(&cluster.servers[0], "SELECT quorate.scrub()").await, 2);
+        until(server, "SELECT count(*) FROM quorate.scrubs WHERE left_bytes > 0", 0).await;
+        if number(server, "SELECT count(*) FROM quorate.scrubs WHERE damaged_ranges <> '{}'").await == 1 {
+            return damaged.unwrap();
+        }
+    }
+    panic!("no scrub finds the damage in {damaged:?}:\n{}", server.log());
+}
+
 /// Waits until the third server has new replicas, and compares them with the others.
 async fn repaired(cluster: &Cluster) {
     let server = &cluster.servers[2];
@@ -61,12 +89,7 @@ async fn a_flipped_block_and_a_missing_file_are_repaired() {
     let mut cluster = Cluster::join(servers).await;
     cluster.servers[1].kill();
 
-    let file = largest_table(&cluster.servers[2]);
-    let sound = std::fs::read(&file).unwrap();
-    let (middle, open) = (sound.len() / 2, std::fs::File::options().write(true).open(&file).unwrap());
-    std::os::unix::fs::FileExt::write_all_at(&open, &[!sound[middle]], middle as u64).unwrap();
-    assert_eq!(number(&cluster.servers[0], "SELECT quorate.scrub()").await, 2);
-    until(&cluster.servers[2], "SELECT count(*) FROM quorate.scrubs WHERE damaged_ranges <> '{}'", 1).await;
+    let file = damage_found_by_scrub(&cluster).await;
     // Without the second server, the damaged replica is needed for this.
     let mut connection = postgres(vec![cluster.servers[2].url()]).connect(0).await.unwrap();
     connection.batch("UPDATE t SET data = lower(data)").await.unwrap();
