@@ -1,7 +1,7 @@
 //! How rows are stored: keys whose byte order is the order of their values, and row values that name their columns.
 //!
 //! ```text
-//!  key         10  table (4, BE)  index (4, BE)  column column ...      see `key` for the columns
+//!  key         10  storage (4, BE)  index (4, BE)  column column ...    see `key` for the columns
 //!  row value   01  {column id, class, bytes} ...                        see `codec`; NULL columns are left out
 //! ```
 //!
@@ -25,7 +25,7 @@ pub use codec::{RowWriter, decode_row, encode_row, is_readable_as, same_columns}
 pub use compare::RowCompare;
 pub use field::{Field, locate_fields, locate_in_rows};
 pub use key::{decode_key, encode_key, encode_key_with, has_shapes, is_exact_in_key, skip_key};
-pub use table_key::TableKey;
+pub use table_key::{TableKey, group_span};
 pub use wide::{InlineLimits, UNREAD, decode_needed, detach_values, is_unread, plain_row};
 
 #[cfg(test)]

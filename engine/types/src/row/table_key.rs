@@ -1,9 +1,19 @@
-//! The first nine bytes of every key of a table: the space of user tables, the table, the index.
+//! The first nine bytes of every key of a table: the space of user tables, the table's storage ID, the index.
+//!
+//! ```text
+//!   10  00 00 40 07  index 16392 ...     a table by itself: the storage ID is its OID
+//!   10  9c 51 e0 2a  index 16401 ...     a group: `orders_7`,
+//!   10  9c 51 e0 2a  index 16402 ...              its second index,
+//!   10  9c 51 e0 2a  index 16460 ...              and `stock_7`
+//! ```
+//! The tables of a group share one storage ID, so their keys are neighbours. No two indexes have the same ID.
 
 use quorate_storage::keys::{Span, USER_PREFIX};
 
 /// Length of a prefix.
 const LENGTH: usize = 9;
+/// Set in the storage ID of a group, and in no table's OID.
+const GROUP_BIT: u32 = 1 << 31;
 
 /// Makes and reads the prefixes of keys.
 #[derive(Clone, Copy, Debug)]
@@ -11,29 +21,46 @@ pub struct TableKey;
 
 impl TableKey {
     /// The prefix of all keys of an index.
-    pub fn prefix(table: u32, index: u32) -> Vec<u8> {
+    pub fn prefix(storage: u32, index: u32) -> Vec<u8> {
         let mut key = Vec::with_capacity(LENGTH + 23);
         key.push(USER_PREFIX);
-        key.extend_from_slice(&table.to_be_bytes());
+        key.extend_from_slice(&storage.to_be_bytes());
         key.extend_from_slice(&index.to_be_bytes());
         key
     }
 
     /// All keys of an index.
-    pub fn span(table: u32, index: u32) -> Span {
-        Span::prefix(&TableKey::prefix(table, index))
+    pub fn span(storage: u32, index: u32) -> Span {
+        Span::prefix(&TableKey::prefix(storage, index))
     }
 
-    /// All keys of a table.
-    pub fn table_span(table: u32) -> Span {
-        Span::prefix(&TableKey::prefix(table, 0)[..LENGTH - 4])
+    /// All keys with a storage ID: those of one table, or of its whole group.
+    pub fn table_span(storage: u32) -> Span {
+        Span::prefix(&TableKey::prefix(storage, 0)[..LENGTH - 4])
     }
 
-    /// Table and index of a key, and the bytes of its columns; `None` if it is not a table's key.
+    /// Storage ID and index of a key, and the bytes of its columns; `None` if it is not a table's key.
     pub fn parse(key: &[u8]) -> Option<(u32, u32, &[u8])> {
         let (space, rest) = key.split_first()?;
-        let (table, rest) = rest.split_first_chunk::<4>()?;
+        let (storage, rest) = rest.split_first_chunk::<4>()?;
         let (index, columns) = rest.split_first_chunk::<4>()?;
-        (*space == USER_PREFIX).then_some((u32::from_be_bytes(*table), u32::from_be_bytes(*index), columns))
+        (*space == USER_PREFIX).then_some((u32::from_be_bytes(*storage), u32::from_be_bytes(*index), columns))
     }
+
+    /// The storage ID of the group whose definition has this hash.
+    pub fn group_id(hash: u64) -> u32 {
+        hash as u32 | GROUP_BIT
+    }
+
+    /// Whether a storage ID is that of a group.
+    pub fn is_group(storage: u32) -> bool {
+        storage & GROUP_BIT != 0
+    }
+}
+
+/// The start and the end of the keys of the group that holds `key`; `None` outside groups. The start belongs to the group.
+pub fn group_span(key: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
+    let storage = u32::from_be_bytes(*key.strip_prefix(&[USER_PREFIX])?.first_chunk()?);
+    let Span { start, end } = TableKey::is_group(storage).then(|| TableKey::table_span(storage))?;
+    Some((start, end))
 }

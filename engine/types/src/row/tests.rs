@@ -223,3 +223,13 @@ fn table_keys_nest() {
     assert!(!TableKey::span(7, 1).overlaps(&TableKey::span(7, 2)));
     assert_eq!(TableKey::parse(&[0x10, 0, 0, 0, 7, 0, 0, 0, 1, 0x40]), Some((7, 1, &[0x40u8][..])));
 }
+
+#[test]
+fn a_group_spans_its_indexes_and_begins_with_its_own_start() {
+    let group = TableKey::group_id(7);
+    let span = Some((vec![0x10, 0x80, 0, 0, 7], vec![0x10, 0x80, 0, 0, 8]));
+    assert_eq!(group_span(&TableKey::prefix(group, 16_400)), span);
+    assert_eq!(group_span(&TableKey::table_span(group).start), span);
+    assert_eq!(group_span(&TableKey::prefix(16_399, 16_400)), None);
+    assert_eq!(group_span(&[0x03, 0x80, 0, 0, 7]), None);
+}
