@@ -12,6 +12,7 @@
 //!   merges        a merge, a split at the same key and a second merge, beside a slow node with images and crashes
 //!   marks         a node that crashes or is put back from a snapshot, and a peer that remembers its marks
 //!   witness       an S that the oracle's leader chooses when a request arrives, while it is deposed
+//!   rounds        requests that share the oracle's questions to its voters, while it is deposed
 //!   drawn         a commit whose ID the range's leader draws, for each copy of the request
 //!   followers     a read of a follower under a promise of the whole range, a write, a new leader
 //!   reclaim       locks that are reclaimed from a later leader, beside rivals, revocations and deposed leaders that run on
@@ -45,6 +46,7 @@ pub mod marks;
 pub mod merges;
 pub mod reclaim;
 pub mod registers;
+pub mod rounds;
 mod tests;
 pub mod three_phase;
 pub mod witness;

@@ -321,6 +321,13 @@ fn an_s_with_the_first_request_needs_each_of_its_rules() {
 }
 
 #[test]
+fn a_request_to_the_oracle_must_not_join_a_round_that_has_begun() {
+    use crate::rounds::Rounds;
+    holds("rounds", Rounds(false));
+    violates("JoinsBegun", "S includes what was acknowledged", 9, Rounds(true));
+}
+
+#[test]
 fn an_id_drawn_at_the_leader_needs_each_of_its_rules() {
     use crate::drawn::{Drawn, Mutant};
     holds("drawn", Drawn(None));

@@ -7,7 +7,8 @@
 //! ```
 //! So under light load a caller does not wait for another's round, and under heavy load many share one. Commit IDs that
 //! need no confirmation have their own queue: they cost the oracle no round among its replicas. So do writers, which would
-//! otherwise wait behind the far more numerous readers.
+//! otherwise wait behind the far more numerous readers. A late answer on a local network shows that the oracle is busy, and then
+//! each queue has only one request in flight.
 //!
 //! An answer for many callers would make as many tasks ready at once. They are woken in small groups, so that other
 //! work that becomes ready meanwhile (a message, a commit) runs between them, not after the last.
@@ -21,6 +22,7 @@ use crate::TxnId;
 use crate::admission::waiting;
 use crate::error::{Error, Result};
 use crate::participant::Ids;
+use crate::router::NEAR;
 use crate::service::{Caller, Peers};
 use async_trait::async_trait;
 use bincode::{Decode, Encode};
@@ -28,6 +30,7 @@ use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
 use quorate_storage::{NodeId, ORACLE_RANGE};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use tokio::sync::oneshot;
 
 /// An S, with the catalog ID as of it.
@@ -73,6 +76,8 @@ struct Shared {
     commits: Mutex<Queue>,
     /// The newest S that this node has got. Held for a copy.
     latest: Mutex<Option<Dated>>,
+    /// Whether any node is farther away than a local network.
+    is_spread: AtomicBool,
 }
 
 impl Shared {
@@ -103,15 +108,18 @@ struct Queue {
     requests: usize,
     /// The number of callers that those requests serve.
     asking: usize,
+    /// Whether the last answer was late.
+    is_busy: bool,
 }
 
 impl Queue {
-    const NEW: Queue = Queue { waiting: Vec::new(), leaving: false, requests: 0, asking: 0 };
+    const NEW: Queue = Queue { waiting: Vec::new(), leaving: false, requests: 0, asking: 0, is_busy: false };
 
     /// Whether to send a request for the waiting callers; if so, notes that one is about to be sent.
     fn leaves(&mut self) -> bool {
         let worth = self.asking <= FEW && self.waiting.len() >= self.asking.max(1);
-        let leaves = worth && self.requests < MOST_REQUESTS && !self.leaving;
+        let most = if self.is_busy { 1 } else { MOST_REQUESTS };
+        let leaves = worth && self.requests < most && !self.leaving;
         self.leaving |= leaves;
         leaves
     }
@@ -184,7 +192,13 @@ impl OracleClient {
         let marks = Caller::new(node, Arc::new(MarkService(service.clone())), peers.clone());
         let caller = Caller::new(node, Arc::new(service), peers);
         let [reads, writes, commits] = [const { Mutex::new(Queue::NEW) }; 3];
-        OracleClient { shared: Arc::new(Shared { caller, marks, reads, writes, commits, latest: Mutex::default() }) }
+        let (latest, is_spread) = Default::default();
+        OracleClient { shared: Arc::new(Shared { caller, marks, reads, writes, commits, latest, is_spread }) }
+    }
+
+    /// Notes whether distance may make answers late.
+    pub(crate) fn set_spread(&self, is_spread: bool) {
+        self.shared.is_spread.store(is_spread, Relaxed);
     }
 
     /// The oracle of this node, to serve requests of others.
@@ -342,14 +356,18 @@ impl OracleClient {
 
     /// Sends requests for as long as the queue allows one.
     async fn drain(&self, line: Line) {
-        let queue = self.shared.queue(line);
+        let (queue, runtime) = (self.shared.queue(line), self.shared.caller.tasks().runtime());
         loop {
             let batch = queue.lock().take();
             let asked = batch.len();
             let ask = ask_for(batch.iter().map(|(want, _)| *want));
+            let began = runtime.now();
+            let answer = self.ask(ask).await;
+            let is_busy = runtime.now() - began > NEAR && !self.shared.is_spread.load(Relaxed);
             // Callers that were just answered often ask again at once: one round for all of them, not one for the first.
-            fan_out(batch, self.ask(ask).await).await;
+            fan_out(batch, answer).await;
             let mut queue = queue.lock();
+            queue.is_busy = is_busy;
             queue.returned(asked);
             if !queue.leaves() {
                 return;
@@ -431,6 +449,10 @@ mod tests {
         queue.asking = 1;
         queue.requests = MOST_REQUESTS;
         assert!(!come(&mut queue), "enough requests are under way");
+        (queue.requests, queue.is_busy) = (1, true);
+        assert!(!come(&mut queue), "a busy oracle gets one request at a time");
+        queue.returned(1);
+        assert!(queue.leaves());
     }
 
     fn waiting(wants: &[Want]) -> (Vec<Waiting>, Vec<oneshot::Receiver<Result<Allocation>>>) {

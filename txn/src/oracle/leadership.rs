@@ -12,11 +12,15 @@
 //! contains everything that any gateway had been told before the question. While members change, it takes a majority of the
 //! old voters and one of the new.
 //!
+//! Requests share rounds of questions. One round runs at a time, for the requests that had arrived when it began
+//! (`tests/models/src/rounds.rs`). If the voters are far away, each request has its own, since waiting would cost a round trip.
+//!
 //! An asker may also read its term first, provided that it does so after its statement began (`tests/models/src/witness.rs`).
 //!
 //! Source: the same question as that of Raft's read index (Ongaro, Consensus: Bridging Theory and Practice, 6.4), which
 //! asks it by heartbeats. Reading published terms spares the threads that keep the log, on both sides.
 
+use crate::admission::Wait;
 use crate::service::{Peers, kind};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -28,6 +32,7 @@ use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeDescriptor, ReplicaDescriptor, ReplicaId, ReplicaRole, StoreHandle};
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// How long a voter may take before others are asked too.
@@ -62,13 +67,31 @@ impl Witness {
 /// Asks voters of r2 for their terms, on behalf of its leader.
 #[derive(Debug)]
 pub(super) struct Confirming {
-    pub node: NodeId,
-    pub peers: Peers,
+    node: NodeId,
+    peers: Peers,
     /// The voters that answered last time, which are asked first. Locked only to copy the set.
-    pub prompt: Mutex<BTreeSet<NodeId>>,
+    prompt: Mutex<BTreeSet<NodeId>>,
+    /// The number of shared rounds that have begun.
+    begun: AtomicU64,
+    /// The last shared round that has ended. Held while the next one runs.
+    last: tokio::sync::Mutex<Round>,
+}
+
+/// A round of questions to the voters.
+#[derive(Debug, Default)]
+struct Round {
+    number: u64,
+    /// The term that it asked for, and the `conf_ver` of the voters that it counted.
+    asked: (u64, u64),
+    is_confirmed: bool,
 }
 
 impl Confirming {
+    pub fn new(node: NodeId, peers: Peers) -> Confirming {
+        let (prompt, begun, last) = Default::default();
+        Confirming { node, peers, prompt, begun, last }
+    }
+
     /// The replica of `asker`, if it forms a majority with the leader of `view`.
     pub fn witness(&self, view: &ReplicaView, asker: Option<NodeId>) -> Option<Witness> {
         let asker = asker.filter(|asker| *asker != self.node)?;
@@ -80,6 +103,22 @@ impl Confirming {
     /// Whether enough voters are still in the term of `view` to prove that no later leader was elected before this
     /// call.
     pub async fn outlived(&self, view: &ReplicaView) -> bool {
+        if self.prompt.lock().iter().any(|voter| self.peers.wait_for(*voter) == Wait::Idle) {
+            return self.ask_voters(view).await;
+        }
+        let (begun_before, asked) = (self.begun.load(Ordering::SeqCst), (view.term, view.descriptor.conf_ver));
+        let joins = planted("begun-round-joined") && self.last.try_lock().is_err();
+        let mut last = self.last.lock().await;
+        let began_later = last.number > begun_before || joins;
+        if !began_later || last.asked != asked {
+            let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
+            *last = Round { number, asked, is_confirmed: self.ask_voters(view).await };
+        }
+        last.is_confirmed
+    }
+
+    /// Runs one round.
+    async fn ask_voters(&self, view: &ReplicaView) -> bool {
         let mut confirmed = BTreeSet::from([self.node]);
         let prompt = self.prompt.lock().clone();
         let voters = view.descriptor.replicas.iter().filter(|member| is_voter(member) && member.node != self.node);

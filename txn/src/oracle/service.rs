@@ -124,7 +124,7 @@ impl OracleService {
 
     /// The oracle of this node's replica of r2, if it has one.
     pub(crate) fn new(node: NodeId, peers: Peers, engine: Arc<dyn Engine>) -> OracleService {
-        let confirming = Confirming { node, peers: peers.clone(), prompt: Mutex::default() };
+        let confirming = Confirming::new(node, peers.clone());
         let shared = Shared {
             peers,
             engine,

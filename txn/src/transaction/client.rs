@@ -190,6 +190,7 @@ impl Client {
         loop {
             self.router().runtime().sleep(GATEWAY_HEARTBEAT).await;
             self.router().measure();
+            self.oracle().set_spread(self.is_spread());
             self.router().turn_window();
             self.router().forget_promises();
             let (locking, active, news) = self.locking();

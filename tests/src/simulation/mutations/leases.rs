@@ -19,6 +19,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Seed { workload: "bank", seed: 42, within: Some(200) },
     },
     Mutation {
+        name: "begun-round-joined",
+        what: "the oracle confirms a request by a voter's answer from before it arrived",
+        finder: Finder::Test("begun_round_joined"),
+    },
+    Mutation {
         name: "read-unconfirmed",
         what: "a leader promises reads that leads no more",
         finder: Finder::Test("a_leader_that_is_cut_off_answers_what_is_confirmed_and_nothing_newer"),

@@ -79,3 +79,22 @@ async fn a_dead_node_delays_nobody_who_asks_the_oracle() {
         assert!(took < Duration::from_millis(100), "node {node} of {leader}'s cluster waited {took:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn requests_share_a_round_that_begins_after_they_have_arrived() {
+    const UNDER_WAY: Duration = Duration::from_millis(10);
+    let world = World::new(34, 3).await;
+    let oracle = world.clients.iter().map(|client| client.oracle().service()).find(|oracle| oracle.leads()).unwrap();
+    let answered_after = async |pause| {
+        world.runtime.sleep(pause).await;
+        let arrived = world.runtime.now();
+        assert!(matches!(oracle.serve(&Ask { confirm: true, ..Ask::default() }).await, Answer::Done(_)));
+        world.runtime.now() - arrived
+    };
+    world.delay_terms(UNDER_WAY);
+    world.count_calls([]);
+    let pauses = std::iter::once(Duration::ZERO).chain([UNDER_WAY / 2; 20]);
+    let waits = futures::future::join_all(pauses.map(answered_after)).await;
+    assert!(waits.iter().all(|wait| *wait >= UNDER_WAY), "a voter answered before the request arrived: {waits:?}");
+    assert_eq!(world.count_calls([kind::TERM]), [2]);
+}

@@ -1,6 +1,6 @@
 //! Tests of this folder fail when the bug that they guard against is planted.
 
-use super::{history, ranges, reclaim, recovery, sizes, votes};
+use super::{history, oracle, ranges, reclaim, recovery, sizes, votes};
 use quorate_storage::mutation::assert_noticed;
 
 #[test]
@@ -62,4 +62,9 @@ fn hold_unfenced() {
 #[test]
 fn unanswered_gets_absent() {
     assert_noticed("unanswered-gets-absent", sizes::wide_values_come_in_bounded_parts);
+}
+
+#[test]
+fn begun_round_joined() {
+    assert_noticed("begun-round-joined", oracle::requests_share_a_round_that_begins_after_they_have_arrived);
 }

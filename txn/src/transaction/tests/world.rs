@@ -42,6 +42,10 @@ struct Receiver {
     pushing: Mutex<Pushing>,
     /// Whether the answer to the next split is lost.
     loses_split: Mutex<bool>,
+    /// How long the answer to the oracle's question for the term is under way.
+    term_delay: Mutex<Duration>,
+    /// The kinds of the calls so far.
+    calls: Mutex<Vec<u16>>,
 }
 
 /// Refusals of a commit in one range, as by a participant that cannot reach the oracle.
@@ -70,6 +74,7 @@ impl Handler for Receiver {
     }
 
     async fn on_call(&self, _from: PeerId, message: Message) -> Bytes {
+        self.calls.lock().push(message.kind);
         let delay = *self.vote_delay.lock();
         if !delay.is_zero() && message.kind == kind::RANGE {
             let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MOST_BYTES).unwrap();
@@ -92,7 +97,12 @@ impl Handler for Receiver {
                 return std::future::pending().await;
             }
         }
-        server.serve(message.kind, &message.payload).await.unwrap()
+        let answer = server.serve(message.kind, &message.payload).await.unwrap();
+        let delay = *self.term_delay.lock();
+        if message.kind == kind::TERM && !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+        }
+        answer
     }
 
     async fn on_bulk(&self, _: PeerId, _: u16, _: Bytes, _: &mut dyn ChunkStream) -> Bytes {
@@ -178,6 +188,17 @@ impl World {
     /// Makes a node slow to vote, from now on.
     pub fn delay_votes(&self, node: usize, delay: Duration) {
         *self.receivers[node - 1].vote_delay.lock() = delay;
+    }
+
+    /// Delays the answers of all voters to the oracle, from now on.
+    pub fn delay_terms(&self, delay: Duration) {
+        self.receivers.iter().for_each(|node| *node.term_delay.lock() = delay);
+    }
+
+    /// The number of calls of each of these kinds that all nodes have received since they were last counted.
+    pub fn count_calls<const N: usize>(&self, kinds: [u16; N]) -> [usize; N] {
+        let calls = Vec::from_iter(self.receivers.iter().flat_map(|node| std::mem::take(&mut *node.calls.lock())));
+        kinds.map(|kind| calls.iter().filter(|call| **call == kind).count())
     }
 
     /// Makes a node refuse the next commits in one range as too low, and then receive the last of them again.
@@ -284,7 +305,7 @@ fn start(
     let own = |range: &&RangeDescriptor| range.replicas.iter().any(|replica| replica.node == node);
     store.bootstrap(&ranges.iter().filter(own).cloned().collect::<Vec<_>>()).unwrap();
     let participants = Arc::new(Participants::new(node, engine.clone(), handle.clone(), runtime.clone()));
-    let (server, vote_delay, pushing, loses_split) = Default::default();
+    let (server, vote_delay, pushing, loses_split, term_delay, calls) = Default::default();
     let receiver = Arc::new(Receiver {
         store: handle.clone(),
         server,
@@ -292,6 +313,8 @@ fn start(
         vote_delay,
         pushing,
         loses_split,
+        term_delay,
+        calls,
     });
     let transport = hub.join(PeerId(node.0), receiver.clone());
     let client = Client::new(Setup {
