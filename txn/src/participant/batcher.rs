@@ -29,6 +29,8 @@ use tokio::sync::oneshot::Receiver;
 const LINGER: Duration = Duration::from_millis(20);
 /// A queue of this length is proposed at once.
 const FULL: usize = 64;
+/// Entries that are due wait for so many gatherings at most. On several threads, gatherings may overlap without end.
+const MAX_GATHERINGS: usize = 4;
 
 /// The queue of a node's delayed entries.
 #[derive(Debug)]
@@ -45,6 +47,24 @@ struct Waiting {
     is_due: bool,
     /// How many commits are being gathered.
     gathering: usize,
+    /// How many gatherings have ended while entries were due.
+    passed: usize,
+}
+
+impl Waiting {
+    fn end_gathering(&mut self) {
+        self.gathering -= 1;
+        self.passed += usize::from(self.is_due);
+    }
+
+    /// The entries, if they are to be proposed now.
+    fn take_due(&mut self) -> Option<Vec<Proposal>> {
+        if !self.is_due || (self.gathering > 0 && self.passed < MAX_GATHERINGS) {
+            return None;
+        }
+        (self.is_due, self.passed) = (false, 0);
+        Some(std::mem::take(&mut self.entries))
+    }
 }
 
 /// Holds back all entries until it is dropped.
@@ -53,7 +73,7 @@ struct Gathering<'a>(&'a ProposalBatcher);
 impl Drop for Gathering<'_> {
     fn drop(&mut self) {
         let mut waiting = self.0.waiting.lock();
-        waiting.gathering -= 1;
+        waiting.end_gathering();
         self.0.send_if_due(&mut waiting);
     }
 }
@@ -71,8 +91,8 @@ impl ProposalBatcher {
     }
 
     fn send_if_due(&self, waiting: &mut Waiting) {
-        if waiting.gathering == 0 && std::mem::take(&mut waiting.is_due) {
-            self.store.propose_all(std::mem::take(&mut waiting.entries));
+        if let Some(entries) = waiting.take_due() {
+            self.store.propose_all(entries);
         }
     }
 
@@ -113,5 +133,21 @@ impl ProposalBatcher {
             }
         };
         outcome.unwrap_or(Outcome::Stopped)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gatherings_that_overlap_do_not_starve_an_entry() {
+        let mut waiting = Waiting { is_due: true, gathering: 1, ..Waiting::default() };
+        let mut overlap = || {
+            waiting.gathering += 1;
+            waiting.end_gathering();
+            waiting.take_due().is_some()
+        };
+        assert_eq!(std::array::from_fn(|_| overlap()), [false, false, false, true, false]);
     }
 }
