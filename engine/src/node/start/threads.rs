@@ -42,15 +42,15 @@ fn spawn_named(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io
 }
 
 /// Starts the network threads of node `node`, which run until `end`. With them, other nodes do not wait behind this
-/// node's statements or the host program's other work. There is one per four CPUs: a runtime's threads wake each other
-/// to look for work, and on a small machine that costs more than it gains.
+/// node's statements or the host program's other work. There are three per four CPUs, since they evaluate the requests of other nodes,
+/// which is up to that share of a node's work. Two CPUs get one: threads wake each other to look for work, which would cost more than it gains.
 pub(crate) fn network(
     node: u64,
     end: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<(Handle, JoinHandle<()>)> {
     let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
     let workers = Builder::new_multi_thread()
-        .worker_threads(processors.div_ceil(4))
+        .worker_threads((3 * processors / 4).max(1))
         .thread_name(format!("n{node}-net"))
         .on_thread_start(ask_for_short_slices)
         .enable_all()
