@@ -4,8 +4,8 @@
 //!   catalog range    store::sequence_key  ─► last value taken by any node, and whether it has been given out
 //!   node             blocks: next value, values left                       lost when the node stops: gaps, as in PostgreSQL
 //! ```
-//! A node runs one refill at a time for each sequence, as a task of its own. Where nodes are far apart a refill takes long, so
-//! a sequence in heavy use gets blocks for about a second, each before the last one has run out.
+//! A node runs one refill at a time for each sequence, as a task of its own. In a cluster, all refills commit in one range and may
+//! take long. So there a sequence in heavy use gets blocks for about a second, each before the last one has run out.
 //! `change.rs` holds `nextval` off while a transaction restarts or alters the sequence.
 //!
 //! Invariant: a value is given out once, unless the sequence cycles or was set back.
@@ -39,7 +39,7 @@ const BLOCK: i64 = 64;
 /// The values lost when the node stops stay few compared with those that the statement used.
 const DOUBLING_AFTER: u32 = 16;
 const MOST_DOUBLINGS: u32 = 7;
-/// The time that a block should last where nodes are far apart, the most that it grows in one step, and its greatest size.
+/// The time that a block should last in a cluster, the most that it grows in one step, and its greatest size.
 const LASTING: Duration = Duration::from_secs(1);
 const MOST_GROWTH: i64 = 8;
 const LARGEST_BLOCK: i64 = 1 << 20;
@@ -262,7 +262,7 @@ fn begin_refill(client: &Client, facts: &Facts, sequence: &Arc<Sequence>, supply
         return refill.clone();
     }
     let now = facts.runtime.now();
-    let paced = if client.is_spread() { supply.size_at(now) } else { BLOCK };
+    let paced = if client.other_nodes() > 0 { supply.size_at(now) } else { BLOCK };
     let (ended, refill) = oneshot::channel();
     let refill = refill.shared();
     (supply.refill, supply.last, supply.low) = (Some(refill.clone()), Some((now, paced)), 0);
