@@ -42,7 +42,8 @@ pub mod kind {
     pub const TERM: u16 = 0x0206;
     /// A node reports its lock waits: a [`crate::deadlock::Report`].
     pub const WAITS: u16 = 0x0207;
-    /// Several encoded [`crate::api::RangeRequest`]s; answered by their replies, in order.
+    /// Several encoded [`crate::api::RangeRequest`]s; answered by their replies, in order. After a refusal, the unfinished ones
+    /// are answered with [`crate::api::Reply::NotReady`].
     pub const RANGES: u16 = 0x0211;
     /// A broadcast to every node, such as a closed gate. Known since `Feature::NamedLocks`.
     pub const POST: u16 = 0x0218;

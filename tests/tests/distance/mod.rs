@@ -7,6 +7,7 @@
 //! | `leaders.rs` | that leaders go to their clients, and stay |
 //! | `starts.rs` | statements whose S travels with their first request |
 //! | `followers.rs` | reads from the gateway's own replicas, fresh and stale |
+//! | `scans.rs` | scans that use many ranges and partitions at once |
 //! | `calls.rs` | routines that run on those replicas, and lock late |
 
 mod calls;
@@ -14,6 +15,7 @@ mod counts;
 mod followers;
 mod leaders;
 mod narrow;
+mod scans;
 mod starts;
 
 use quorate_bench::target::{Cell, Connection, Target};

@@ -4,10 +4,12 @@ use super::outcome::{Coordinator, unexpected};
 use crate::api::{Holding, LockClaim, Reply, Request};
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::{Grant, TakenLocks, is_of_table};
-use crate::router::Answer;
+use crate::router::{Answer, Route};
 use crate::{Attempt, TxnId};
 use futures::future::try_join_all;
 use quorate_storage::{RangeId, Span};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// A transaction that may reclaim its locks.
 #[derive(Clone, Copy, Debug)]
@@ -45,8 +47,29 @@ impl Coordinator {
         locks: &[(Span, Holding)],
         claimant: Option<Claimant<'_>>,
     ) -> Result<Vec<Held>> {
-        let ask = |(span, holding): &(Span, Holding)| self.ask_along(span.clone(), *holding, claimant);
-        Ok(try_join_all(locks.iter().map(ask)).await?.into_iter().flatten().collect())
+        let routes = self.routes_of(locks);
+        let holds = |place: usize| Request::Holds { key: locks[place].0.start.clone(), holding: locks[place].1 };
+        let shared = self.router.share_calls(routes.iter().map(|(place, route)| (*place, &**route)), holds);
+        let (routes, shared) = (&routes, &shared);
+        let ask = |place: usize| async move {
+            let (span, holding) = locks[place].clone();
+            if let Some(route) = routes.get(&place)
+                && shared.reply(place, route).await == Some(Reply::Ok)
+            {
+                return Ok(vec![Held { range: route.descriptor.id, span, grant: holding.grant }]);
+            }
+            self.ask_along(span, holding, claimant).await
+        };
+        Ok(try_join_all((0..locks.len()).map(ask)).await?.into_iter().flatten().collect())
+    }
+
+    /// The cached routes of the locks that lie in one range each, by their places; none if they cannot share a call.
+    fn routes_of(&self, locks: &[(Span, Holding)]) -> BTreeMap<usize, Arc<Route>> {
+        let route = |(place, (span, _)): (usize, &(Span, Holding))| {
+            Some((place, self.router.cached(&span.start).filter(|route| route.descriptor.span.covers(span))?))
+        };
+        let may_share = locks.len() > 1 && self.router.transport().is_some();
+        locks.iter().enumerate().filter(|_| may_share).filter_map(route).collect()
     }
 
     /// Asks each range of `rest`: after a split, the other half holds some of the locks.

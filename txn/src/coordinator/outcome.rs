@@ -108,20 +108,23 @@ impl Coordinator {
         let mut left = spans;
         while !left.is_empty() {
             let parts = group(self.router.cut(std::mem::take(&mut left)).await?);
-            let refresh_part = |(route, spans): (Arc<Route>, Vec<ReadSpan>)| async move {
-                let make = || Request::Refresh { meta, spans: spans.clone(), from, to, prepared };
-                match self.router.send(&route, make).await.answer {
-                    Answer::Reply(Reply::Ok) => Ok((true, Vec::new())),
-                    Answer::Reply(Reply::Unfinished { spans }) => Ok((true, spans)),
-                    Answer::Reply(Reply::ReadInvalid { .. }) => Ok((false, Vec::new())),
-                    Answer::Reply(Reply::TooOld { floor }) => Err(Error::TooOld { read_id: from, floor }),
-                    Answer::Reply(other) => Err(unexpected(&other)),
-                    Answer::Moved => Ok((true, spans)),
-                    Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
-                }
-            };
             for wave in waves(parts) {
-                for (valid, rest) in try_join_all(wave.into_iter().map(refresh_part)).await? {
+                let make = |place: usize| Request::Refresh { meta, spans: wave[place].1.clone(), from, to, prepared };
+                let shared = self.router.share_calls(wave.iter().map(|(route, _)| &**route).enumerate(), make);
+                let (wave, shared) = (&wave, &shared);
+                let refresh_part = |place: usize| async move {
+                    let (route, spans) = &wave[place];
+                    match shared.send(place, route, || make(place)).await.answer {
+                        Answer::Reply(Reply::Ok) => Ok((true, Vec::new())),
+                        Answer::Reply(Reply::Unfinished { spans }) => Ok((true, spans)),
+                        Answer::Reply(Reply::ReadInvalid { .. }) => Ok((false, Vec::new())),
+                        Answer::Reply(Reply::TooOld { floor }) => Err(Error::TooOld { read_id: from, floor }),
+                        Answer::Reply(other) => Err(unexpected(&other)),
+                        Answer::Moved => Ok((true, spans.clone())),
+                        Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
+                    }
+                };
+                for (valid, rest) in try_join_all((0..wave.len()).map(refresh_part)).await? {
                     if !valid {
                         return Ok(false);
                     }

@@ -41,22 +41,19 @@ impl Coordinator {
         let ranges: Vec<_> = prepares.iter().map(|(route, _)| &route.descriptor).collect();
         let siblings = prepares.first().and_then(|(_, prepare)| siblings(prepare.meta.attempt, &ranges));
         let make = move |prepare: &Prepare| make(Prepare { siblings, ..prepare.clone() });
-        let vote = |(route, prepare): &'a (Arc<Route>, Prepare)| async move {
+        let began = self.runtime().now();
+        // Votes of three-phase commit are large, or go to ranges that may not answer: they travel alone.
+        let routes = prepares.iter().map(|(route, _)| &**route).enumerate().filter(|_| phase == Phase::PrepareFast);
+        let shared = &self.router.share_calls(routes, |place| make(&prepares[place].1));
+        let vote = |(place, (route, prepare)): (usize, &'a (Arc<Route>, Prepare))| async move {
             let at = recorder.now();
-            let delivery = self.router.send(route, || make(prepare)).await;
+            let delivery = shared.send(place, route, || make(prepare)).await;
             recorder.answered(at, phase, (route.descriptor.id, &prepare.part_key), &delivery);
             vote_in(delivery, prepare)
         };
-        let began = self.runtime().now();
-        // Votes of three-phase commit are large, or go to ranges that may not answer: they travel alone.
-        if phase == Phase::PrepareFast && self.router.share_a_call(prepares.iter().map(|(route, _)| &**route)) {
-            let mut votes = Box::pin(self.ask_by_node(prepares, phase, make, recorder));
-            let votes = self.in_time(votes.as_mut(), prepares, patience).await;
-            return self.greatest_bound(votes, prepares, patience, began);
-        }
         // Send the remote prepares first, so that local evaluation does not delay them.
         let (here, away): (Vec<_>, Vec<_>) =
-            prepares.iter().partition(|(route, _)| self.router.is_local(route.descriptor.id));
+            prepares.iter().enumerate().partition(|(_, (route, _))| self.router.is_local(route.descriptor.id));
         let votes = pin!(try_join_all(away.into_iter().chain(here).map(vote)));
         self.greatest_bound(self.in_time(votes, prepares, patience).await, prepares, patience, began)
     }
@@ -94,9 +91,7 @@ impl Coordinator {
     ) -> Result<TxnId, Refusal> {
         recorder.round();
         let began = self.runtime().now();
-        let votes =
-            self.ask_by_node(prepares, Phase::CanCommit, |prepare| Request::CanCommit(prepare.clone()), recorder);
-        let votes = self.runtime().timeout(patience.timeout(true), votes).await;
+        let votes = self.runtime().timeout(patience.timeout(true), self.ask_by_node(prepares, recorder)).await;
         self.greatest_bound(votes, prepares, patience, began)
     }
 
@@ -104,11 +99,9 @@ impl Coordinator {
     async fn ask_by_node(
         &self,
         prepares: &[(Arc<Route>, Prepare)],
-        phase: Phase,
-        make: impl Fn(&Prepare) -> Request + Copy + Send + Sync,
         recorder: &Recorder,
     ) -> Result<Vec<TxnId>, Refusal> {
-        let at = recorder.now();
+        let (at, make) = (recorder.now(), |prepare: &Prepare| Request::CanCommit(prepare.clone()));
         let mut nodes: BTreeSet<_> =
             prepares.iter().filter_map(|(route, _)| self.router.led_elsewhere(route)).collect();
         let requests: Vec<_> = prepares.iter().map(|(route, prepare)| (Arc::clone(route), make(prepare))).collect();
@@ -121,7 +114,7 @@ impl Coordinator {
                     Some(reply) => Delivery { answer: Answer::Reply(reply), in_doubt: false, calls },
                     None => self.router.send(route, || make(prepare)).await,
                 };
-                recorder.answered(at, phase, (route.descriptor.id, &prepare.part_key), &delivery);
+                recorder.answered(at, Phase::CanCommit, (route.descriptor.id, &prepare.part_key), &delivery);
                 vote_in(delivery, prepare)
             });
         }

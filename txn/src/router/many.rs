@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Size after which a node's remaining requests go into another call.
-const CALL_BYTES: usize = 2 << 20;
+pub(super) const CALL_BYTES: usize = 2 << 20;
 
 /// Minimum number of ranges in a wave, and maximum number of waves: each costs a round trip.
 const WAVE: usize = 16;

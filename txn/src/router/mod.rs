@@ -22,8 +22,10 @@ mod directory;
 mod health;
 mod many;
 mod merges;
+mod scan_slots;
 mod send;
 mod server;
+mod shared_calls;
 mod splits;
 mod visit;
 

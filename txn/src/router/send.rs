@@ -82,6 +82,7 @@ pub struct Router {
     pub(super) regions: RwLock<BTreeMap<NodeId, String>>,
     /// One permit for each processor; see `transaction/reduce.rs`.
     pub(crate) scan_permits: Arc<tokio::sync::Semaphore>,
+    pub(crate) scan_slots: super::scan_slots::ScanSlots,
 }
 
 impl Router {
@@ -95,8 +96,8 @@ impl Router {
         let directory = Caller::new(node, Arc::new(directory), peers.clone());
         let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
         let scan_permits = Arc::new(tokio::sync::Semaphore::new(processors));
-        let (cache, promises, windows, regions) = Default::default();
-        Router { node, peers, participants, directory, cache, promises, windows, regions, scan_permits }
+        let (cache, promises, windows, regions, scan_slots) = Default::default();
+        Router { node, peers, participants, directory, cache, promises, windows, regions, scan_permits, scan_slots }
     }
 
     /// This node.
@@ -134,10 +135,15 @@ impl Router {
         self.directory.service()
     }
 
+    /// The route of the range that holds `key`, if it is cached.
+    pub(crate) fn cached(&self, key: &[u8]) -> Option<Arc<Route>> {
+        self.cache.read().holding(key).cloned()
+    }
+
     /// The route of the range that holds `key`.
     pub async fn locate(&self, key: &[u8]) -> Result<Arc<Route>> {
-        if let Some(route) = self.cache.read().holding(key) {
-            return Ok(Arc::clone(route));
+        if let Some(route) = self.cached(key) {
+            return Ok(route);
         }
         self.find(
             |cache| cache.holding(key).cloned(),

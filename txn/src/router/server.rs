@@ -9,7 +9,8 @@ use crate::oracle::{MarkService, OracleService, Witness};
 use crate::participant::Participants;
 use crate::service::{MOST_BYTES, kind, serve_encoded};
 use bytes::Bytes;
-use futures::future::join_all;
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt as _, StreamExt as _};
 use quorate_net::codec;
 use quorate_storage::{NodeId, Role, StoreHandle};
 use std::sync::Arc;
@@ -39,9 +40,9 @@ impl Server {
             }
             kind::RANGES => {
                 let encoded: Vec<Blob> = codec::decode(payload, MOST_BYTES).ok()?;
-                let handle = |bytes: Blob| Some(self.handle(codec::decode(&bytes, MOST_BYTES).ok()?));
-                let handling: Vec<_> = encoded.into_iter().map(handle).collect::<Option<_>>()?;
-                Some(Bytes::from(codec::encode(&self.participants.together(join_all(handling)).await)))
+                let decode = |bytes: &Blob| codec::decode(bytes, MOST_BYTES).ok();
+                let handling = self.handle_many(encoded.iter().map(decode).collect::<Option<_>>()?);
+                Some(Bytes::from(codec::encode(&self.participants.together(handling).await)))
             }
             kind::VISIT => {
                 let visited = Box::pin(self.visit(codec::decode(payload, MOST_BYTES).ok()?)).await?;
@@ -77,6 +78,24 @@ impl Server {
         Inspection { commits: self.commits.list(), sessions: self.open.list(), ..self.participants.inspect() }
     }
 
+    /// Handles the requests of one commit. A refusal ends its attempt, so it does not wait for ranges that wait for a rival.
+    async fn handle_many(&self, requests: Vec<RangeRequest>) -> Vec<Reply> {
+        let mut replies = vec![Reply::NotReady; requests.len()];
+        let handle = |(place, request)| async move { (place, self.handle(request).await) };
+        let mut handling: FuturesUnordered<_> = requests.into_iter().enumerate().map(handle).collect();
+        while let Some((place, reply)) = handling.next().await {
+            replies[place] = reply;
+            if is_refusal(&replies[place]) {
+                // The other votes begin all the same, since they keep readers from pushing the next attempt too.
+                while let Some(Some((place, reply))) = handling.next().now_or_never() {
+                    replies[place] = reply;
+                }
+                break;
+            }
+        }
+        replies
+    }
+
     pub(super) async fn handle(&self, request: RangeRequest) -> Reply {
         if let Some(participant) = self.participants.get(request.range) {
             if request.request.may_read_much() {
@@ -91,4 +110,17 @@ impl Server {
             None => Reply::NotLeader { leader: None, maybe_applied: false },
         }
     }
+}
+
+/// Whether a reply to a vote, a refresh or a question for locks ends the attempt.
+fn is_refusal(reply: &Reply) -> bool {
+    matches!(
+        reply,
+        Reply::Aborted
+            | Reply::LocksLost
+            | Reply::NeedHigherId { .. }
+            | Reply::ReadInvalid { .. }
+            | Reply::WriteConflict { .. }
+            | Reply::TooOld { .. }
+    )
 }

@@ -9,8 +9,11 @@
 //! processors busy. The parts begin small, since the statement may want only its first rows. Beside the first part, a scan runs
 //! further ones only with permits, of which the node has one for each processor.
 //!
+//! If the whole scan is wanted, waiting ranges that other nodes lead start early, as far as those have slots free (`router/scan_slots.rs`).
+//!
 //! A piece enters the read set when it is taken, so pieces that ran ahead and are dropped leave nothing but a promise.
 
+use super::client::Client;
 use super::handle::Transaction;
 use crate::Columns;
 use crate::admission::{Wait, waiting};
@@ -20,15 +23,19 @@ use crate::participant::SHORT_WORK;
 use crate::router::{Answer, Router};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
-use quorate_storage::{Feature, Span};
+use quorate_storage::{Feature, NodeId, Span};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Maximum number of ranges that work for one scan at a time.
+/// The number of ranges that work for a scan at a time, besides those that start early.
 const RANGES_AT_ONCE: usize = 4;
+/// The number of waiting ranges among which some may start early.
+const LOOK_AHEAD: usize = 256;
+/// An output of more bytes keeps the slot of its range until it is taken.
+const SMALL_OUTPUT: usize = 4 << 10;
 /// Maximum number of parts that run, or whose outputs wait to be taken.
 const MOST_PARTS_AT_ONCE: usize = 8;
 /// Maximum bytes of one range's outputs that wait to be taken; this bounds its channel.
@@ -53,12 +60,23 @@ pub struct ReducedScan {
     running: VecDeque<RunningRange>,
     /// The parts of the most recently divided range that have not started yet.
     parts: VecDeque<Span>,
-    waiting: VecDeque<Span>,
+    waiting: VecDeque<WaitingRange>,
+    /// The number of other nodes, if ranges may start early on them; else 0.
+    other_nodes: usize,
     part_bytes: u64,
     /// The number of parts that have been started.
     started: usize,
     /// The number of ranges whose pieces have all been taken, and the total.
     ranges: (u64, u64),
+}
+
+#[derive(Debug)]
+struct WaitingRange {
+    span: Span,
+    /// The other node that seemed to lead it when the scan began.
+    leader: Option<NodeId>,
+    /// Set once it has started early.
+    early: Option<RunningRange>,
 }
 
 #[derive(Debug)]
@@ -94,6 +112,7 @@ struct Piece {
     pairs: u64,
     ends_range: bool,
     _room: OwnedSemaphorePermit,
+    _slot: Option<Arc<OwnedSemaphorePermit>>,
 }
 
 impl ReducedScan {
@@ -102,13 +121,22 @@ impl ReducedScan {
         self.ranges
     }
 
+    /// Says that the scan will probably be read to its end, so that all nodes should work on it at once.
+    pub fn expect_all(&mut self, client: &Client) {
+        self.other_nodes = client.other_nodes();
+    }
+
     fn start_ranges(&mut self, router: &Arc<Router>) {
         loop {
             let mut permit = None;
             if self.parts.is_empty() {
                 let has_room = self.running.len() < RANGES_AT_ONCE;
                 let Some(range) = self.waiting.pop_front_if(|_| has_room) else { return };
-                self.cut(range, router);
+                if let Some(early) = range.early {
+                    self.running.push_back(early);
+                    continue;
+                }
+                self.cut(range.span, router);
             } else if !self.running.is_empty() {
                 permit = Arc::clone(&router.scan_permits).try_acquire_owned().ok();
                 if permit.is_none() || self.running.len() >= MOST_PARTS_AT_ONCE {
@@ -116,15 +144,37 @@ impl ReducedScan {
                 }
             }
             let Some(span) = self.parts.pop_front() else { return };
-            let (pieces, receiver) = unbounded_channel();
-            let task = RangeTask { router: Arc::clone(router), meta: self.meta, program: self.program.clone(), pieces };
-            let ahead = Arc::new(Semaphore::new(AHEAD_BYTES));
-            let allowance = if self.started < SHORT_PARTS { SHORT_WORK } else { Duration::ZERO };
-            self.started += 1;
-            router.tasks().spawn(router.runtime().demote_after(allowance, task.run(span, Arc::clone(&ahead), permit)));
-            let is_last_part = self.parts.is_empty();
-            self.running.push_back(RunningRange { pieces: receiver, ahead, earned: 0, is_last_part });
+            let running = self.start(span, (permit, None), router);
+            self.running.push_back(RunningRange { is_last_part: self.parts.is_empty(), ..running });
         }
+    }
+
+    /// Starts the waiting ranges whose leaders have a slot.
+    fn start_early(&mut self, router: &Arc<Router>) {
+        for at in 0..self.waiting.len().min(LOOK_AHEAD) {
+            if let WaitingRange { span, leader: Some(leader), early: None } = &self.waiting[at]
+                && let Some(slot) = router.scan_slots.take(*leader, self.other_nodes)
+            {
+                self.waiting[at].early = Some(self.start(span.clone(), (None, Some(slot)), router));
+            }
+        }
+    }
+
+    /// Starts the task of a range or a part, with the permit of a processor or the slot of a leader.
+    fn start(
+        &mut self,
+        span: Span,
+        (permit, slot): (Option<OwnedSemaphorePermit>, Option<OwnedSemaphorePermit>),
+        router: &Arc<Router>,
+    ) -> RunningRange {
+        let (pieces, receiver) = unbounded_channel();
+        let (program, slot) = (self.program.clone(), slot.map(Arc::new));
+        let task = RangeTask { router: Arc::clone(router), meta: self.meta, program, pieces, slot };
+        let ahead = Arc::new(Semaphore::new(AHEAD_BYTES));
+        let allowance = if self.started < SHORT_PARTS { SHORT_WORK } else { Duration::ZERO };
+        self.started += 1;
+        router.tasks().spawn(router.runtime().demote_after(allowance, task.run(span, Arc::clone(&ahead), permit)));
+        RunningRange { pieces: receiver, ahead, earned: 0, is_last_part: true }
     }
 
     fn cut(&mut self, mut range: Span, router: &Router) {
@@ -149,6 +199,13 @@ impl ReducedScan {
     }
 }
 
+impl Client {
+    /// The number of other nodes that this one knows.
+    pub fn other_nodes(&self) -> usize {
+        self.router().transport().map_or(0, |transport| transport.reachable().len())
+    }
+}
+
 impl Transaction {
     /// Prepares a scan of `span` at S, in ascending order, that the leaseholders reduce by `program`.
     ///
@@ -159,7 +216,11 @@ impl Transaction {
         self.fix_start().await?;
         let parts = self.client.router().cut(vec![span.clone().into()]).await?;
         parts.iter().for_each(|(route, _)| self.note_use(route, false));
-        let waiting: VecDeque<Span> = parts.into_iter().map(|(_, part)| part.span).collect();
+        let waiting = VecDeque::from_iter(parts.into_iter().map(|(route, part)| WaitingRange {
+            span: part.span,
+            leader: self.client.router().led_elsewhere(&route),
+            early: None,
+        }));
         Ok(ReducedScan {
             meta: self.meta(),
             program: Blob(program),
@@ -168,6 +229,7 @@ impl Transaction {
             parts: VecDeque::new(),
             part_bytes: PART_BYTES.0,
             started: 0,
+            other_nodes: 0,
             ranges: (0, waiting.len() as u64),
             waiting,
         })
@@ -204,15 +266,28 @@ impl Transaction {
         Ok(Reduced::Piece { output, pairs })
     }
 
+    /// Lets other nodes begin with a scan that [is wanted whole](ReducedScan::expect_all), before its first piece is asked for.
+    pub fn start_reduced(&self, scan: &mut ReducedScan) {
+        if scan.other_nodes > 0 && self.may_reduce(scan) {
+            scan.start_early(self.client.router());
+        }
+    }
+
+    fn may_reduce(&self, scan: &ReducedScan) -> bool {
+        self.client.version().has(Feature::Reductions)
+            && self.read_id == scan.meta.read_id
+            && self.overlay.iter_before(&scan.rest, false, self.sees).next().is_none()
+    }
+
     async fn next_piece(&self, scan: &mut ReducedScan) -> Option<Result<Piece>> {
-        if !self.client.version().has(Feature::Reductions)
-            || self.read_id != scan.meta.read_id
-            || self.overlay.iter_before(&scan.rest, false, self.sees).next().is_some()
-        {
+        if !self.may_reduce(scan) {
             return None;
         }
         let router = self.client.router();
         scan.start_ranges(router);
+        if scan.other_nodes > 0 {
+            scan.start_early(router);
+        }
         let piece = std::pin::pin!(scan.running.front_mut()?.pieces.recv());
         let piece = waiting(piece, || Wait::Idle);
         match self.lock_timeout {
@@ -229,6 +304,8 @@ struct RangeTask {
     meta: TxnMeta,
     program: Blob,
     pieces: UnboundedSender<Result<Piece>>,
+    /// The leader's slot, if the range has started early.
+    slot: Option<Arc<OwnedSemaphorePermit>>,
 }
 
 impl RangeTask {
@@ -265,7 +342,9 @@ impl RangeTask {
             rest.start.clone_from(&span.end);
             let bytes = output.len().clamp(PIECE_BYTES, AHEAD_BYTES) as u32;
             let Ok(room) = Arc::clone(ahead).acquire_many_owned(bytes).await else { return Ok(None) };
-            return Ok(Some(Piece { span, output, pairs, ends_range: rest.start >= rest.end, _room: room }));
+            let (ends_range, slot) =
+                (rest.start >= rest.end, self.slot.clone().filter(|_| output.len() > SMALL_OUTPUT));
+            return Ok(Some(Piece { span, output, pairs, ends_range, _room: room, _slot: slot }));
         }
     }
 }

@@ -20,6 +20,7 @@ mod ranges;
 mod reclaim;
 mod recovery;
 mod recovery_table;
+mod shared_calls;
 mod single;
 mod sizes;
 mod slow;

@@ -1,5 +1,7 @@
 //! The chunks of several inputs in turn (UNION ALL, partitions), or of one input behind a gate. Each input gets the demand and the
 //! key filters of the whole, so the leaseholders of every partition do their part.
+//!
+//! In a cluster, other nodes begin with the scans of the next inputs while the first is read. The order of the chunks stays the same.
 
 use super::{Chunk, ColumnOperator};
 use crate::column::KeyFilter;
@@ -7,12 +9,21 @@ use crate::eval::Context;
 use crate::program::{Step, Tree};
 use crate::pushdown::Demand;
 use quorate_types::error::Result;
+use std::collections::VecDeque;
 
-/// State of an append or a gate. An input's operator is made when its turn comes.
+/// The inputs that start early, for each other node and at most.
+const EARLY_PER_NODE: usize = 4;
+const MAX_EARLY: usize = 128;
+
+/// State of an append or a gate. An input's operator is made when its turn comes, or when it starts early.
 #[derive(Default)]
 pub(super) struct Append {
-    current: Option<ColumnOperator>,
+    /// The first is being read.
+    open: VecDeque<ColumnOperator>,
+    /// The number of inputs that have been opened, or left out by the gate.
     begun: usize,
+    /// Whether a chunk of the first input was asked for.
+    is_reading: bool,
     pub(super) key_filters: Vec<(usize, KeyFilter)>,
     /// See `Operator::expect`.
     pub(super) expected: Option<usize>,
@@ -27,23 +38,64 @@ impl Append {
         context: &mut Context<'_>,
     ) -> Result<Option<Chunk>> {
         loop {
-            if let Some(current) = &mut self.current
-                && let Some(chunk) = current.next(demand, context).await?
-            {
+            if !std::mem::replace(&mut self.is_reading, true) {
+                let early = self.early_inputs(tree, context);
+                self.start_early(early, (tree, needed), demand, context).await?;
+                self.open(1, (tree, needed), context).await?;
+            }
+            let Some(current) = self.open.front_mut() else { return Ok(None) };
+            if let Some(chunk) = current.next(demand, context).await? {
                 return Ok(Some(chunk));
             }
-            let Some(input) = tree.inputs.get(self.begun) else { return Ok(None) };
+            self.open.pop_front();
+            self.is_reading = false;
+        }
+    }
+
+    /// The number of inputs that should be at work.
+    fn early_inputs(&self, tree: &Tree, context: &Context<'_>) -> usize {
+        // The runs of a subquery share their reads in another way.
+        let is_read_once = context.env.outer.is_empty() && context.env.batching.is_none();
+        if tree.inputs.len() > 1 && self.expected.is_none() && is_read_once {
+            (EARLY_PER_NODE * context.client.other_nodes()).min(MAX_EARLY)
+        } else {
+            0
+        }
+    }
+
+    /// Opens the next `count` inputs, and lets other nodes begin with them.
+    pub(super) async fn start_early(
+        &mut self,
+        count: usize,
+        node: (&Tree, &[bool]),
+        demand: Demand<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        self.open(count, node, context).await?;
+        for input in self.open.iter_mut().take(count) {
+            input.start_early(demand, context).await?;
+        }
+        Ok(())
+    }
+
+    /// Makes the operators of further inputs, until `count` are open.
+    async fn open(&mut self, count: usize, (tree, needed): (&Tree, &[bool]), context: &mut Context<'_>) -> Result<()> {
+        while self.open.len() < count
+            && let Some(input) = tree.inputs.get(self.begun)
+        {
+            self.begun += 1;
             if let Step::Gate(condition) = &tree.step
                 && !context.holds(condition, &[]).await?
             {
-                return Ok(None);
+                continue;
             }
-            self.begun += 1;
-            let input = self.current.insert(ColumnOperator::for_columns(input, needed.to_vec()));
+            let mut input = ColumnOperator::for_columns(input, needed.to_vec());
             self.key_filters.iter().for_each(|(slot, filter)| input.restrict(*slot, filter.clone()));
             if let Some(rows) = self.expected {
                 input.expect(rows);
             }
+            self.open.push_back(input);
         }
+        Ok(())
     }
 }

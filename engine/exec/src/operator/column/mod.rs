@@ -149,6 +149,20 @@ impl ColumnOperator {
         })))
     }
 
+    /// Lets other nodes begin with the first scan below this operator, which will be read to its end with this `demand`. Gives no chunk.
+    fn start_early<'s>(&'s mut self, demand: Demand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
+        Deeper(Some(boxed(|| async move {
+            let (tree, needed) = (&*self.tree, &self.needed[..]);
+            match &mut self.state {
+                State::Scan(scan) => scan.start_early(tree, needed, demand, context).await?,
+                State::Rowwise(rowwise) => rowwise.start_early(tree, demand, context).await?,
+                State::Append(append) => append.start_early(1, (tree, needed), demand, context).await?,
+                _ => {}
+            }
+            Ok(None)
+        })))
+    }
+
     /// The next rows as columns.
     async fn next_batch(&mut self, context: &mut Context<'_>) -> Result<Option<ColumnBatch>> {
         let chunk = self.next(Demand::Rows, context).await?;

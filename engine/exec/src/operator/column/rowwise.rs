@@ -62,6 +62,16 @@ impl Rowwise {
         Rowwise { input: ColumnOperator::for_columns(&tree.inputs[0], below), formulas: None, failed: None }
     }
 
+    /// See `ColumnOperator::start_early`.
+    pub(super) async fn start_early(
+        &mut self,
+        tree: &Tree,
+        demand: Demand<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        self.input.start_early(demand_below(tree, demand), context).await.map(drop)
+    }
+
     pub(super) async fn next(
         &mut self,
         tree: &Tree,

@@ -22,6 +22,8 @@ use std::sync::Arc;
 pub(super) struct ColumnScan {
     rows: ScanOperator,
     is_started: bool,
+    /// Whether all rows are wanted.
+    is_wanted_whole: bool,
     /// Entries of a span that the row operator reads.
     first_entries: usize,
     key_filters: Vec<(usize, KeyFilter)>,
@@ -39,6 +41,7 @@ impl ColumnScan {
         ColumnScan {
             rows: ScanOperator::new(tree.clone()),
             is_started: false,
+            is_wanted_whole: true,
             first_entries: 1,
             key_filters: Vec::new(),
             program: None,
@@ -51,11 +54,37 @@ impl ColumnScan {
     /// Only the first rows may be wanted, so the span goes to the leaseholders only once they prove hard to find.
     pub(super) fn expect(&mut self, rows: usize) {
         self.rows.expect(rows);
-        self.first_entries = BATCH_ROWS;
+        (self.first_entries, self.is_wanted_whole) = (BATCH_ROWS, false);
     }
 
     pub(super) fn restrict(&mut self, slot: usize, filter: KeyFilter) {
         self.key_filters.push((slot, filter));
+    }
+
+    /// Sends a scan of a whole index to its leaseholders before its turn has come. Each further call starts more ranges, if it can.
+    pub(super) async fn start_early(
+        &mut self,
+        tree: &Tree,
+        needed: &[bool],
+        demand: Demand<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        let Step::Scan(scan, _) = &tree.step else { return Ok(()) };
+        // Between regions, the first page of rows may come from a replica nearby.
+        let is_for_leaders = matches!(demand, Demand::Groups(_)) || !context.client.is_spread();
+        if scan.is_whole() && is_for_leaders && !std::mem::replace(&mut self.is_started, true) {
+            self.first_entries = 0;
+            self.rows.evaluate_by(Evaluation::Offering { read: 0, after: 0 }, None);
+            let rows = boxed(|| self.rows.next(context)).await?;
+            assert!(rows.is_none(), "a whole index is offered before any row is read");
+            if let Some(span) = self.rows.take_offered() {
+                self.send(tree, needed, demand, span, context).await?;
+            }
+        }
+        if let Some(pieces) = &mut self.pieces {
+            context.reader().start_reduced(pieces);
+        }
+        Ok(())
     }
 
     pub(super) async fn next(
@@ -117,7 +146,10 @@ impl ColumnScan {
         match &self.program {
             Some(program) => {
                 context.remark(tree, "Leaseholders Ran", &program.summary);
-                self.pieces = Some(context.reader().reduce(span, program.bytes.clone()).await?);
+                let pieces = self.pieces.insert(context.reader().reduce(span, program.bytes.clone()).await?);
+                if self.is_wanted_whole {
+                    pieces.expect_all(context.client);
+                }
             }
             None => self.rows.evaluate_by(Evaluation::Gateway(0), Some(span)),
         }

@@ -88,7 +88,10 @@ impl Evaluation {
                 of(grouping).or_else(|| if grouping.is_some() && *read >= LONG { of(None) } else { None })
             });
             if let Some((program, aggregates)) = program {
-                let pieces = Box::new(context.reader().reduce(span.clone(), program).await?);
+                let mut pieces = Box::new(context.reader().reduce(span.clone(), program).await?);
+                if aggregates {
+                    pieces.expect_all(context.client);
+                }
                 spans.pop_front();
                 *self = Evaluation::Leaseholders { pieces, aggregates };
             } else if *read >= LONG {

@@ -1,0 +1,107 @@
+//! The requests of one step of a commit, in one call for each node that leads several of their ranges.
+//!
+//! ```text
+//!   r4 ─┐
+//!   r7 ─┴─► node 2     one call; answered when both ranges have answered, or as soon as one refuses
+//!   r5 ───► node 3     alone, as is every request that a shared call has not answered
+//! ```
+//! Each range still votes for itself, and each call is awaited by itself. So a range that waits for a lock holds back no refusal.
+
+use super::many::CALL_BYTES;
+use super::{Answer, Delivery, Route, Router};
+use crate::api::{Blob, RangeRequest, Reply, Request};
+use crate::service::{MOST_BYTES, kind};
+use futures::future::{BoxFuture, FutureExt, Shared};
+use quorate_net::codec;
+use quorate_storage::{Feature, NodeId};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// A call, which is made when the first of its replies is awaited. It has no replies if it fails.
+type Call<'r> = Shared<BoxFuture<'r, Arc<[Reply]>>>;
+
+/// The calls that requests share. Only for requests that may be repeated.
+pub(crate) struct SharedCalls<'r> {
+    router: &'r Router,
+    /// By a request's place in the caller's list: its call, and its place in that.
+    calls: BTreeMap<usize, (Call<'r>, usize)>,
+}
+
+impl Router {
+    /// Prepares the calls for requests to these ranges. Each comes with its place, for which `make` builds the request.
+    pub(crate) fn share_calls<'a>(
+        &self,
+        routes: impl Iterator<Item = (usize, &'a Route)>,
+        make: impl Fn(usize) -> Request,
+    ) -> SharedCalls<'_> {
+        let mut shared = SharedCalls { router: self, calls: BTreeMap::new() };
+        if self.transport().is_none() || routes.size_hint().1 < Some(2) || !self.version().has(Feature::LargeWrites) {
+            return shared;
+        }
+        let mut by_node = BTreeMap::<NodeId, Vec<_>>::new();
+        for (place, route) in routes {
+            if let Some(node) = self.led_elsewhere(route) {
+                by_node.entry(node).or_default().push((place, route));
+            }
+        }
+        for (node, routes) in by_node.into_iter().filter(|(_, routes)| routes.len() > 1) {
+            let request = |(place, Route { descriptor, .. }): (usize, &Route)| {
+                (place, RangeRequest { range: descriptor.id, generation: descriptor.generation, request: make(place) })
+            };
+            let mut requests = routes.into_iter().map(request);
+            while let Some(first) = requests.next() {
+                shared.add_call(node, first, &mut requests);
+            }
+        }
+        shared
+    }
+}
+
+impl SharedCalls<'_> {
+    /// Adds a call with the `first` request, and as many `others` as fit.
+    fn add_call(
+        &mut self,
+        node: NodeId,
+        (place, first): (usize, RangeRequest),
+        others: &mut impl Iterator<Item = (usize, RangeRequest)>,
+    ) {
+        let (mut places, mut encoded) = (vec![place], vec![Blob::from(codec::encode(&first))]);
+        let mut bytes = encoded[0].len();
+        while bytes < CALL_BYTES
+            && let Some((place, request)) = others.next()
+        {
+            let request = codec::encode(&request);
+            bytes += request.len();
+            places.push(place);
+            encoded.push(request.into());
+        }
+        let router = self.router;
+        let call = async move {
+            let answer = router.call_leader(node, kind::RANGES, codec::encode(&encoded), &first).await.ok();
+            answer.and_then(|answer| codec::decode::<Vec<Reply>>(&answer, MOST_BYTES).ok()).unwrap_or_default().into()
+        };
+        let call: Call<'_> = call.boxed().shared();
+        self.calls.extend(places.into_iter().enumerate().map(|(within, place)| (place, (call.clone(), within))));
+    }
+
+    /// The leaseholder's reply to the request at `place`, if a shared call brings one.
+    pub(crate) async fn reply(&self, place: usize, route: &Route) -> Option<Reply> {
+        let (call, within) = self.calls.get(&place)?;
+        let reply = call.clone().await.get(*within)?.clone();
+        if let Reply::NotLeader { leader, .. } = reply {
+            route.not_leader(leader, self.router.runtime().now());
+        }
+        Some(reply).filter(Reply::is_of_leaseholder)
+    }
+
+    /// Like [`Router::send`], for the request at `place`.
+    pub(crate) async fn send(&self, place: usize, route: &Arc<Route>, make: impl Fn() -> Request) -> Delivery {
+        let within = self.calls.get(&place).map(|(_, within)| *within);
+        let calls = u32::from(within == Some(0));
+        if let Some(reply) = self.reply(place, route).await {
+            return Delivery { answer: Answer::Reply(reply), in_doubt: false, calls };
+        }
+        let alone = self.router.send(route, make).await;
+        Delivery { in_doubt: alone.in_doubt || within.is_some(), calls: alone.calls + calls, ..alone }
+    }
+}
