@@ -11,10 +11,12 @@ mod blob;
 mod changes;
 mod locks;
 mod merge;
+mod promise;
 pub use blob::Blob;
 pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
 pub use locks::{ClaimedLock, Extent, Holding, KeepLocks, LockClaim, LockClass, LockTerms, ReservedSpan};
 pub use merge::{MergeOffer, MergeProposal};
+pub use promise::RangePromise;
 pub use quorate_base::{LockMode, LockWait};
 
 use crate::lock::{Grant, Own};
@@ -27,6 +29,10 @@ use quorate_storage::range::NewVersions;
 use quorate_storage::sorted::Block;
 use quorate_storage::store::Siblings;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, Span};
+use std::time::Duration;
+
+/// Maximum number of reads, and of gaps, in a [`Request::ReadWithGaps`].
+pub(crate) const MOST_GAPS: usize = 8;
 
 /// A request to one range.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -260,6 +266,12 @@ pub enum Request {
     Reclaim(LockClaim),
     /// Puts off the recovery of a vote while its coordinator waits for others. Unlike [`Request::Settle`], it aborts nothing.
     KeepAlive(RecordKey),
+    /// A [`Request::Read`] without locks. Each of `gaps` begins at the key of a get; if that is absent, [`Reply::RowsWithGaps`] says how
+    /// much of the span is empty. Known since `Feature::Gaps`.
+    ReadWithGaps { meta: TxnMeta, reads: Vec<Read>, gaps: Vec<Span> },
+    /// Asks for a promise of the whole range at `meta.read_id`, for all transactions of the sender. Its replica has answered `reads`
+    /// since it last asked. Answered by [`Reply::Promised`] or [`Reply::Unpromised`]. Known since `Feature::LocalCopies`.
+    Promise { meta: TxnMeta, reads: u32 },
 }
 
 /// Names a participant record: the smallest key of the attempt in the range when it was prepared, and the attempt.
@@ -507,6 +519,12 @@ pub enum Reply {
     LockedAfter { results: Vec<ReadResult>, newest: Option<TxnId>, grant: Option<Grant>, after: TxnId },
     /// Answer to a [`Request::Reclaim`]: the new grant of the locks. Known since `Feature::ReclaimedLocks`.
     Reclaimed(Grant),
+    /// Answer to a [`Request::ReadWithGaps`]. Each gap begins at an absent key, and is promised like the reads; it may be empty.
+    RowsWithGaps { results: Vec<ReadResult>, gaps: Vec<Span> },
+    /// Answer to a [`Request::Promise`].
+    Promised(RangePromise),
+    /// Answer to a [`Request::Promise`]: read at the leader, and do not ask again for this long.
+    Unpromised(Duration),
 }
 
 impl Request {

@@ -107,6 +107,11 @@ impl ReadSpan {
         matches!(self.columns.as_deref(), Some([DEFINITION, ..]))
     }
 
+    /// Whether the read stands for a lock, which only the range's leader can check.
+    pub(crate) fn implies_lock(&self) -> bool {
+        self.columns.as_deref().and_then(ImpliedLock::of).is_some()
+    }
+
     /// The ID of the oldest of `reads`; `read_id` is the S that they are sent with.
     pub(crate) fn oldest(reads: &[ReadSpan], read_id: TxnId) -> TxnId {
         reads.iter().filter_map(|read| read.since).fold(read_id, TxnId::min)

@@ -57,12 +57,13 @@ pub(crate) fn sampled(serial: u64, request: &Request) -> Option<Touch> {
     }
     let any = |count: usize| ((mixed >> 32) as usize).checked_rem(count);
     let (key, is_write) = match request {
-        Request::Read { reads, .. } | Request::Lock { reads, .. } | Request::LockWith { reads, .. } => {
-            match &reads[any(reads.len())?] {
-                Read::Get { key } => (key, false),
-                Read::Scan { span, .. } => (&span.start, false),
-            }
-        }
+        Request::Read { reads, .. }
+        | Request::ReadWithGaps { reads, .. }
+        | Request::Lock { reads, .. }
+        | Request::LockWith { reads, .. } => match &reads[any(reads.len())?] {
+            Read::Get { key } => (key, false),
+            Read::Scan { span, .. } => (&span.start, false),
+        },
         Request::Reduce { span, .. } => (&span.start, false),
         other => {
             let writes = &other.prepare()?.writes;

@@ -15,6 +15,8 @@
 //!   rounds        requests that share the oracle's questions to its voters, while it is deposed
 //!   drawn         a commit whose ID the range's leader draws, for each copy of the request
 //!   followers     a read of a follower under a promise of the whole range, a write, a new leader
+//!   copies        a read and a refresh in a local copy, under promises that a node's transactions share
+//!   gaps          the gap behind a miss, and an insert into it
 //!   reclaim       locks that are reclaimed from a later leader, beside rivals, revocations and deposed leaders that run on
 //! ```
 //! Simulation draws executions; a model visits all of them, within bounds that each chapter names. Nothing is a message
@@ -36,10 +38,12 @@
 
 pub mod atomic;
 pub mod changes;
+pub mod copies;
 pub mod drawn;
 pub mod early;
 pub mod fast;
 pub mod followers;
+pub mod gaps;
 pub mod in_place;
 pub mod leases;
 pub mod marks;

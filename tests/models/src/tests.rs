@@ -356,6 +356,32 @@ fn follower_reads_need_each_of_their_rules() {
 }
 
 #[test]
+fn local_copies_need_each_of_their_rules() {
+    use crate::copies::{Copies, Mutant};
+    holds("copies", Copies(None));
+    violates("ReadUnpromised", "the read sees every commit up to S", 7, Copies(Some(Mutant::ReadUnpromised)));
+    for (mutant, steps) in [
+        (Mutant::Unrefreshed, 9),
+        (Mutant::RefreshUnpromised, 9),
+        (Mutant::RefreshUnlisted, 11),
+        (Mutant::RefreshEarly, 11),
+    ] {
+        violates(&format!("{mutant:?}"), "a committed read is the state at C", steps, Copies(Some(mutant)));
+    }
+}
+
+#[test]
+fn gaps_need_each_of_their_rules() {
+    use crate::gaps::{Gaps, Mutant};
+    holds("gaps", Gaps(None));
+    for (mutant, steps) in
+        [(Mutant::PassesLatch, 7), (Mutant::PassesIntent, 8), (Mutant::Unpromised, 7), (Mutant::LookedOnce, 7)]
+    {
+        violates(&format!("{mutant:?}"), "a gap is empty at S", steps, Gaps(Some(mutant)));
+    }
+}
+
+#[test]
 fn reclaimed_locks_need_each_of_their_rules() {
     use crate::reclaim::{Mutant, Reclaim};
     holds("reclaim", Reclaim(None));

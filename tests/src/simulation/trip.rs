@@ -75,6 +75,8 @@ fn commits(request: &Message) -> bool {
         !matches!(
             request.request,
             Request::Read { .. }
+                | Request::ReadWithGaps { .. }
+                | Request::Promise { .. }
                 | Request::Unlock { .. }
                 | Request::Refresh { .. }
                 | Request::Split { .. }

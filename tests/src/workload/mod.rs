@@ -30,6 +30,7 @@
 //!   vectors      vector indexes over moving points    a search of all cells shows what a scan shows; none is short
 //!   numbering    bills numbered under a lock          at mixed levels: distinct numbers, and fresh reads after the lock
 //!   orphans      foreign keys with and without index  at mixed levels: no orphan, and no child for a locked parent
+//!   orders       lines at prices that seldom change   no line at an old price after its change; none is overwritten
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
@@ -50,6 +51,7 @@ mod mixed;
 mod mutex;
 mod notify;
 mod numbering;
+mod orders;
 mod orphans;
 mod prepared;
 mod register;
@@ -71,7 +73,7 @@ use quorate_bench::target::{Row, Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 30] = [
+pub const NAMES: [&str; 31] = [
     "bank",
     "list-append",
     "register",
@@ -102,6 +104,7 @@ pub const NAMES: [&str; 30] = [
     "vectors",
     "numbering",
     "orphans",
+    "orders",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -165,6 +168,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "vectors" => Arc::new(vectors::Vectors::default()),
         "numbering" => Arc::new(numbering::Numbering::default()),
         "orphans" => Arc::new(orphans::Orphans::default()),
+        "orders" => Arc::new(orders::Orders::default()),
         "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }

@@ -9,8 +9,10 @@
 //! | `followers.rs` | reads from the gateway's own replicas, fresh and stale |
 //! | `scans.rs` | scans that use many ranges and partitions at once |
 //! | `calls.rs` | routines that run on those replicas, and lock late |
+//! | `copies.rs` | without distance: the requests that local copies and gaps save |
 
 mod calls;
+mod copies;
 mod counts;
 mod followers;
 mod leaders;

@@ -84,6 +84,14 @@ fn vector_indexes_agree_with_their_rows() {
     check(&Plan::of(1, "vectors", 5, 60, &Kind::ALL));
 }
 
+#[test]
+fn orders_hold_in_copies_and_gaps() {
+    let report = check(&Plan { tells: true, ..Plan::of(1, "orders", 3, 120, &Kind::ALL) });
+    for answer in ["Promised(", "RowsWithGaps"] {
+        assert!(report.story.iter().filter(|line| line.contains(answer)).count() > 10, "{answer}");
+    }
+}
+
 /// `max_staleness` and `postpone_locks` act only between distant nodes.
 #[test]
 #[ignore = "slow: .ci/run runs it"]

@@ -408,6 +408,7 @@ impl State {
     }
 
     fn latch(&mut self, prepare: &Prepare, record: &[u8], at: TxnId) {
+        self.write_rate.wrote();
         let latch = Latch { attempt: prepare.meta.attempt, at, claim: false };
         for record in [Some(record.to_vec()), superseded_latch(prepare)].into_iter().flatten() {
             self.latches.take(record, latch);

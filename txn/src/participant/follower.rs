@@ -1,4 +1,4 @@
-//! Follower reads: the leader promises its whole range at S, and names what another replica needs in order to read there.
+//! Follower reads: the leader promises its whole range at an ID, and names what another replica needs in order to read or refresh there.
 //!
 //! ```text
 //!   leader     promise allowed? ─► mutex: no commit at or below S from now on; list the writes in flight ─► applied index
@@ -11,16 +11,16 @@
 //!
 //! Invariant: a follower answers only what the leader would have answered at the same ID.
 
-use super::read::{SCAN_BYTES, limits_of, room_after, unread};
+use super::read::{REFRESH_BYTES, SCAN_BYTES, limits_of, room_after, unread};
 use super::registry::Participants;
 use super::service::Participant;
 use super::start::{HISTORY_FLOOR, stored_floor};
 use super::state::State;
-use crate::TxnId;
-use crate::api::{Blob, Read, ReadResult, Reply};
+use crate::api::{Blob, RangePromise, Read, ReadResult, Reply};
+use crate::columns::survives;
 use crate::lock::Holder;
-use crate::mvcc::Versions;
-use bincode::{Decode, Encode};
+use crate::mvcc::{Looked, Versions};
+use crate::{ReadSpan, TxnId};
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::local::{self, LocalState};
@@ -32,31 +32,8 @@ use std::time::Duration;
 const MOST_BUSY: usize = 256;
 /// A holder of more keys than this is listed by their extent.
 const FEW_KEYS: usize = 16;
-/// How long fresh promises are declined after one has sent a commit back to its gateway.
+/// How long distant readers get no fresh promise after one has sent a commit back to its gateway.
 const DECLINING: Duration = Duration::from_secs(10);
-
-/// A leader's promise that nothing more commits in its range at or below an ID.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct RangePromise {
-    pub at: TxnId,
-    pub generation: u64,
-    /// The index and the term of the entry that a replica must have applied.
-    pub applied: (u64, u64),
-    /// The keys that only the leader can answer for, each from an ID on.
-    pub busy: Vec<(Span, TxnId)>,
-}
-
-impl RangePromise {
-    /// Whether a follower may answer these reads at `at`.
-    pub(crate) fn covers(&self, reads: &[Read], at: TxnId) -> bool {
-        let meets = |span: &Span, read: &Read| match read {
-            Read::Get { key } => span.contains(key),
-            Read::Scan { span: scanned, .. } => span.overlaps(scanned),
-        };
-        let mut busy = self.busy.iter().filter(|(_, from)| *from <= at && !planted("busy-keys-unlisted"));
-        at <= self.at && !busy.any(|(span, _)| reads.iter().any(|read| meets(span, read)))
-    }
-}
 
 /// A leader's promises of its whole range.
 #[derive(Clone, Copy, Debug, Default)]
@@ -119,9 +96,13 @@ impl Participant {
     /// Passes a reply on, and notes if it refuses an ID because of a promise of the whole range.
     pub(super) fn note_push(&self, reply: Reply) -> Reply {
         if let Reply::NeedHigherId { above } = reply {
-            let whole = &mut self.state.lock().whole;
-            if above == whole.promised {
-                whole.declines_until = Some(self.runtime.now() + DECLINING);
+            let (mut state, now) = (self.state.lock(), self.runtime.now());
+            if above == state.whole.promised {
+                state.whole.declines_until = Some(now + DECLINING);
+            }
+            // The promises for copies have usually risen since the refusal.
+            if above <= state.whole.promised {
+                state.write_rate.pushed(now);
             }
         }
         reply
@@ -138,48 +119,81 @@ impl Participants {
         reads: &[Read],
         at: TxnId,
     ) -> Option<Vec<ReadResult>> {
-        let read = self.try_read_replica(range, promise, reads, at);
-        read.map_err(|error| self.parts.store.read_failed(range, error)).ok()?
+        self.with_replica(range, promise, at, |versions| read_all(versions, reads, at))
     }
 
-    fn try_read_replica(
+    /// Whether reads are unchanged in `(from, to]`, under a promise that covers them at `to`. `None` if this node's replica cannot
+    /// answer, or not in one step.
+    pub(crate) fn refresh_replica(
         &self,
         range: RangeId,
         promise: &RangePromise,
-        reads: &[Read],
-        at: TxnId,
-    ) -> Result<Option<Vec<ReadResult>>, Error> {
+        reads: &[ReadSpan],
+        (from, to): (TxnId, TxnId),
+    ) -> Option<bool> {
+        let (compare, mut room) = (self.parts.seams.compare(), REFRESH_BYTES);
+        self.with_replica(range, promise, ReadSpan::oldest(reads, from), |versions| {
+            for ReadSpan { span, columns, since } in reads {
+                let same = |before: Option<&[u8]>, after: Option<&[u8]>| {
+                    columns.as_ref().is_some_and(|columns| survives(compare, columns, before, after))
+                };
+                match versions.changed_in(span, (since.unwrap_or(from), to), &same, &mut room)? {
+                    Looked::Unchanged => {}
+                    Looked::Changed(_) => return Ok(Some(false)),
+                    Looked::UpTo(_) => return Ok(None),
+                }
+            }
+            Ok(Some(true))
+        })?
+    }
+
+    /// Runs `look` over the replica's versions. `None` unless the replica had all that `promise` names, and its history from `oldest`
+    /// on, from before the look until after it.
+    fn with_replica<T>(
+        &self,
+        range: RangeId,
+        promise: &RangePromise,
+        oldest: TxnId,
+        look: impl FnOnce(Versions<'_>) -> Result<T, Error>,
+    ) -> Option<T> {
         let engine = self.parts.engine.as_ref();
         // An image or a removal first deletes the descriptor, and an image ends with another initial position.
         let identity =
             |state: &LocalState| (state.replica, state.initial, state.descriptor.as_ref().map(|it| it.generation));
-        let before = local::load(engine, range)?;
-        let lags = before.applied.index < promise.applied.0 && !planted("follower-reads-early");
-        if lags || identity(&before).2 != Some(promise.generation) {
-            return Ok(None);
-        }
-        let (versions, mut room) = (Versions::new(engine, None), SCAN_BYTES);
-        let mut results = Vec::with_capacity(reads.len());
-        for read in reads {
-            results.push(match read {
-                Read::Get { .. } if room == 0 => break,
-                Read::Get { key } => {
-                    let value = versions.read_at(key, at)?;
-                    room = room.saturating_sub(value.as_ref().map_or(0, |value| value.len()));
-                    ReadResult::Value(value.map(Blob))
-                }
-                Read::Scan { span, .. } if room == 0 => unread(span),
-                Read::Scan { span, limit, reverse } => {
-                    let limits = limits_of(*limit, room);
-                    let scanned = versions.scan_at(span, at, *reverse, limits)?;
-                    let pairs = scanned.pairs.into_iter().map(|(key, value)| (Blob(key), Blob(value))).collect();
-                    let result = ReadResult::Pairs { pairs, resume: scanned.resume };
-                    room = room_after(&result, limits);
-                    result
-                }
-            });
-        }
-        let is_kept = stored_floor(engine, range, HISTORY_FLOOR)? <= at || planted("follower-reads-collected");
-        Ok((is_kept && identity(&local::load(engine, range)?) == identity(&before)).then_some(results))
+        let checked = || -> Result<Option<T>, Error> {
+            let before = local::load(engine, range)?;
+            let lags = before.applied.index < promise.applied.0 && !planted("follower-reads-early");
+            if lags || identity(&before).2 != Some(promise.generation) {
+                return Ok(None);
+            }
+            let found = look(Versions::new(engine, None))?;
+            let is_kept = stored_floor(engine, range, HISTORY_FLOOR)? <= oldest || planted("follower-reads-collected");
+            Ok((is_kept && identity(&local::load(engine, range)?) == identity(&before)).then_some(found))
+        };
+        checked().map_err(|error| self.parts.store.read_failed(range, error)).ok()?
     }
+}
+
+fn read_all(versions: Versions<'_>, reads: &[Read], at: TxnId) -> Result<Vec<ReadResult>, Error> {
+    let (mut results, mut room) = (Vec::with_capacity(reads.len()), SCAN_BYTES);
+    for read in reads {
+        results.push(match read {
+            Read::Get { .. } if room == 0 => break,
+            Read::Get { key } => {
+                let value = versions.read_at(key, at)?;
+                room = room.saturating_sub(value.as_ref().map_or(0, |value| value.len()));
+                ReadResult::Value(value.map(Blob))
+            }
+            Read::Scan { span, .. } if room == 0 => unread(span),
+            Read::Scan { span, limit, reverse } => {
+                let limits = limits_of(*limit, room);
+                let scanned = versions.scan_at(span, at, *reverse, limits)?;
+                let pairs = scanned.pairs.into_iter().map(|(key, value)| (Blob(key), Blob(value))).collect();
+                let result = ReadResult::Pairs { pairs, resume: scanned.resume };
+                room = room_after(&result, limits);
+                result
+            }
+        });
+    }
+    Ok(results)
 }

@@ -19,6 +19,7 @@
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
 //!             follower.rs (promises of the whole range, under which other replicas read)   large_values.rs
+//!             copies.rs (those promises while the range is hardly written)   gaps.rs (the absent keys behind a miss)
 //!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
 //!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)   prepared_locks.rs
 //!   to Raft   propose.rs   batcher.rs
@@ -72,8 +73,10 @@ mod changes;
 mod collect;
 mod commit_one;
 mod confirm;
+mod copies;
 mod flushes;
 mod follower;
+mod gaps;
 mod gateways;
 mod holding;
 mod horizon;
@@ -102,7 +105,6 @@ mod wait;
 
 pub(crate) use absorb::Neighbours;
 pub(crate) use atomic::{Atomic, commit_atomically};
-pub use follower::RangePromise;
 pub use gateways::{Alive, Gateways};
 pub use horizon::HOLD_LIMIT;
 pub(crate) use reduce::SHORT_WORK;

@@ -22,7 +22,7 @@ use std::sync::atomic::Ordering;
 pub(super) const SCAN_BYTES: usize = 1 << 20;
 /// Bytes that a refresh checks before it reports its progress. A refresh that outlasted its caller's time-out would
 /// restart for ever, and other requests from the caller's node wait meanwhile.
-const REFRESH_BYTES: usize = 4 << 20;
+pub(super) const REFRESH_BYTES: usize = 4 << 20;
 /// Reads the newest state, whatever its ID.
 pub(super) const NEWEST: TxnId = TxnId(u64::MAX);
 
@@ -69,7 +69,7 @@ impl Participant {
         view: &ReplicaView,
         meta: TxnMeta,
         reads: &[Read],
-    ) -> Result<Reply, Halt> {
+    ) -> Result<Vec<ReadResult>, Halt> {
         let at = meta.read_id;
         let skipped = BTreeSet::new();
         let reading = Reading { attempt: meta.attempt, reads, at, settled: at, skipped: &skipped };
@@ -86,7 +86,7 @@ impl Participant {
         let Evaluated { results, .. } = evaluated.map_err(|error| self.failed(error))?;
         self.still_whole(at)?;
         self.current(view.descriptor.generation)?;
-        Ok(Reply::Rows { results, newest: None, drawn: None, speculated: None })
+        Ok(results)
     }
 
     /// Checks that a read at `at`, just done without a latch, missed nothing. Collection begins only after this floor
@@ -252,8 +252,9 @@ impl Participant {
                 (Change::Yes(key), None) => Ok(Looked::Changed(key)),
                 (Change::Unknown, None) => versions().changed_in(span, interval, &|_, _| false, &mut room),
                 (_, Some(columns)) => {
-                    let same =
-                        |before: Option<&[u8]>, after: Option<&[u8]>| survives(self.compare(), columns, before, after);
+                    let same = |before: Option<&[u8]>, after: Option<&[u8]>| {
+                        survives(self.seams.compare(), columns, before, after)
+                    };
                     versions().changed_in(span, interval, &same, &mut room)
                 }
             };

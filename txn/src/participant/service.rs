@@ -7,7 +7,7 @@ use super::holding::Locking;
 use super::read::Refresh;
 use super::state::State;
 use crate::Compare;
-use crate::api::{LockTerms, RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};
+use crate::api::{LockTerms, MOST_GAPS, RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};
 use crate::columns::{ReadSpan, Whole};
 use crate::commit::Message;
 use crate::lock::{LockTable, Reservation};
@@ -91,6 +91,11 @@ impl Seams {
     pub fn round_trip(&self) -> Duration {
         Duration::from_micros(self.round_trip.load(Ordering::Relaxed))
     }
+
+    /// Compares values by column.
+    pub fn compare(&self) -> &dyn Compare {
+        self.compare.get().map_or(&Whole, |compare| compare.as_ref())
+    }
 }
 
 impl std::fmt::Debug for Seams {
@@ -136,7 +141,7 @@ pub struct Participant {
     ready: AtomicBool,
     stopped: AtomicBool,
     /// When this leadership began.
-    since: Instant,
+    pub(super) since: Instant,
     /// Counts requests by the node that sends them. Locked for a count or a copy.
     usage: Mutex<Usage>,
     /// Notified when a request waits to write a key that a decided attempt holds.
@@ -180,11 +185,6 @@ impl Participant {
         self.stopped.store(true, Ordering::Release);
         self.store.read_failed(self.range, error);
         Box::new(Reply::NotLeader { leader: None, maybe_applied: false })
-    }
-
-    /// Compares values by column.
-    pub(super) fn compare(&self) -> &dyn Compare {
-        self.seams.compare.get().map_or(&Whole, |compare| compare.as_ref())
     }
 
     /// The term of this leadership.
@@ -249,7 +249,14 @@ impl Participant {
     async fn evaluate(self: &Arc<Self>, request: RangeRequest) -> Result<Reply, Halt> {
         let view = self.accept(&request)?;
         match request.request {
-            Request::Read { meta, reads, lock: None, .. } => self.read(&view, meta, &reads).await,
+            Request::Read { meta, reads, lock: None, .. } => {
+                let results = self.read(&view, meta, &reads).await?;
+                Ok(Reply::Rows { results, newest: None, drawn: None, speculated: None })
+            }
+            Request::ReadWithGaps { meta, reads, gaps } => {
+                boxed(|| self.read_with_gaps(&view, meta, &reads, gaps)).await
+            }
+            Request::Promise { meta, .. } => Ok(boxed(|| self.promise_to_copy(request.generation, meta.read_id)).await),
             Request::Read { meta, reads, lock: Some(lock), speculative } => {
                 self.gateways.heard(meta.attempt);
                 let locking =
@@ -353,6 +360,8 @@ fn transaction_of(request: &Request) -> Option<&TxnMeta> {
         Request::Read { meta, .. }
         | Request::Lock { meta, .. }
         | Request::LockWith { meta, .. }
+        | Request::ReadWithGaps { meta, .. }
+        | Request::Promise { meta, .. }
         | Request::Reduce { meta, .. } => Some(meta),
         other => other.prepare().map(|prepare| &prepare.meta),
     }
@@ -377,12 +386,16 @@ fn is_well_formed(request: &Request) -> bool {
     let fits = |key: &[u8]| key.len() <= MAX_KEY_BYTES + mvcc::piece::SUFFIX_BYTES + 1;
     let span_ok = |span: &Span| span.start <= span.end && fits(&span.start) && fits(&span.end);
     let spans_ok = |reads: &[ReadSpan]| reads.iter().all(|read| span_ok(&read.span));
+    let read_ok = |read: &Read| match read {
+        Read::Get { key } => fits(key),
+        Read::Scan { span, .. } => span_ok(span),
+    };
     match request {
         Request::Read { reads, .. } | Request::Lock { reads, .. } | Request::LockWith { reads, .. } => {
-            reads.iter().all(|read| match read {
-                Read::Get { key } => fits(key),
-                Read::Scan { span, .. } => span_ok(span),
-            })
+            reads.iter().all(read_ok)
+        }
+        Request::ReadWithGaps { reads, gaps, .. } => {
+            reads.len().max(gaps.len()) <= MOST_GAPS && reads.iter().all(read_ok) && gaps.iter().all(span_ok)
         }
         Request::Reduce { span, .. } => span_ok(span),
         Request::LargeValues(_, wanted) => wanted.iter().all(|(key, _)| fits(key)),
@@ -431,19 +444,23 @@ fn is_well_formed(request: &Request) -> bool {
         Request::Pin { key, .. } | Request::Unpin { key } => fits(key),
         Request::MayAbsorb(proposal) => fits(&proposal.key),
         Request::Absorb(offer) => span_ok(&offer.sealed.span) && offer.is_well_formed(),
-        Request::Unlock { .. } | Request::UnlockSince { .. } => true,
+        Request::Unlock { .. } | Request::UnlockSince { .. } | Request::Promise { .. } => true,
     }
 }
 
 /// Whether the range holds every key that the request names.
 fn covers(view: &ReplicaView, request: &Request) -> bool {
     let range = &view.descriptor.span;
+    let holds = |read: &Read| match read {
+        Read::Get { key } => range.contains(key),
+        Read::Scan { span, .. } => range.covers(span),
+    };
     match request {
         Request::Read { reads, .. } | Request::Lock { reads, .. } | Request::LockWith { reads, .. } => {
-            reads.iter().all(|read| match read {
-                Read::Get { key } => range.contains(key),
-                Read::Scan { span, .. } => range.covers(span),
-            })
+            reads.iter().all(holds)
+        }
+        Request::ReadWithGaps { reads, gaps, .. } => {
+            reads.iter().all(holds) && gaps.iter().all(|gap| range.covers(gap))
         }
         Request::Reduce { span, .. } => range.covers(span),
         Request::LargeValues(_, wanted) => wanted.iter().all(|(key, _)| range.contains(key)),
@@ -452,7 +469,7 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
         }
         Request::Discard { span, .. } => range.covers(span),
         Request::Refresh { spans, .. } => spans.iter().all(|read| range.covers(&read.span)),
-        Request::Unlock { .. } | Request::UnlockSince { .. } => true,
+        Request::Unlock { .. } | Request::UnlockSince { .. } | Request::Promise { .. } => true,
         Request::CommitOne(prepare)
         | Request::CommitOneHolding(prepare, _)
         | Request::CanCommit(prepare)

@@ -59,6 +59,7 @@ pub(super) struct State {
     pub max_seen: TxnId,
     /// The promise of the whole range, for followers.
     pub whole: super::follower::Whole,
+    pub write_rate: super::copies::WriteRate,
     /// The floors in the replicated state.
     pub floors: Floors,
     /// The floors being raised to; requests between the old and the new ones wait.
@@ -110,6 +111,7 @@ impl State {
             floor: TxnId(0),
             max_seen: TxnId(0),
             whole: Default::default(),
+            write_rate: Default::default(),
             floors: Floors::default(),
             raising: Floors::default(),
             floor_awaited: false,

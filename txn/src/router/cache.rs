@@ -6,6 +6,7 @@
 //! ```
 //! Invariant: no two routes of the cache overlap.
 
+use super::copies::CopyUse;
 use super::demand::Users;
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
@@ -25,11 +26,14 @@ pub struct Route {
     /// When the leader was last found to have changed or to be unreachable. Locked only briefly.
     trouble: Mutex<Option<Instant>>,
     pub(crate) users: Users,
+    /// Held for one count, or one change of its requests.
+    pub(super) copy: Mutex<CopyUse>,
 }
 
 impl Route {
     fn new(descriptor: RangeDescriptor) -> Route {
-        Route { descriptor, leader: AtomicU64::new(0), trouble: Mutex::new(None), users: Users::default() }
+        let (leader, trouble, users, copy) = Default::default();
+        Route { descriptor, leader, trouble, users, copy }
     }
 
     /// The leader, as far as known.

@@ -17,6 +17,7 @@
 //! Invariant: a request goes to one range; the caller divides a larger one first.
 
 mod cache;
+mod copies;
 mod demand;
 mod directory;
 mod health;

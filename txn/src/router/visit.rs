@@ -7,17 +7,16 @@
 //! A visit is tried once. Whatever it does not bring back is asked for in the usual way.
 
 use super::{Route, Router, Server};
-use crate::TxnId;
-use crate::api::{RangeRequest, Read, ReadResult, Reply, Request};
+use crate::api::{RangePromise, RangeRequest, Read, ReadResult, Reply, Request};
 use crate::oracle::{Reading, Witness};
-use crate::participant::RangePromise;
 use crate::service::{MOST_BYTES, kind};
+use crate::{ReadSpan, TxnId};
 use bincode::{Decode, Encode};
 use quorate_net::codec;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::local::Position;
 use quorate_storage::store::Event;
-use quorate_storage::{NodeId, RangeId};
+use quorate_storage::{NodeId, RangeId, Span};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -69,8 +68,10 @@ pub(super) struct Kept {
 
 impl Server {
     pub(super) async fn visit(&self, Visit { mut request, start, promise }: Visit) -> Option<Visited> {
-        let (Request::Read { meta, .. } | Request::Lock { meta, .. } | Request::LockWith { meta, .. }) =
-            &mut request.request
+        let (Request::Read { meta, .. }
+        | Request::ReadWithGaps { meta, .. }
+        | Request::Lock { meta, .. }
+        | Request::LockWith { meta, .. }) = &mut request.request
         else {
             return None;
         };
@@ -88,7 +89,9 @@ impl Server {
         }
         let (range, generation, at) = (request.range, request.generation, meta.read_id);
         let reply = self.handle(request).await;
-        if let (Some(wish), Reply::Rows { .. }, Some(leader)) = (promise, &reply, self.participants.get(range)) {
+        if let (Some(wish), Reply::Rows { .. } | Reply::RowsWithGaps { .. }, Some(leader)) =
+            (promise, &reply, self.participants.get(range))
+        {
             visited.promise = leader.promise_whole(generation, at, wish == Wish::Insistent).await;
         }
         Some(Visited { reply: Some(reply), ..visited })
@@ -115,7 +118,8 @@ impl Router {
         self.store().view(route.descriptor.id).map(|_| leader)
     }
 
-    fn keep(&self, range: RangeId, promise: RangePromise) {
+    /// Keeps a promise unless the node has a later one, and tells the own replica that the entry which it names is committed.
+    pub(super) fn keep(&self, range: RangeId, promise: RangePromise) {
         let (index, term) = promise.applied;
         if self.store().view(range).is_some_and(|view| view.applied < index) {
             self.store().try_send(Event::Committed { range, position: Position { index, term } });
@@ -134,25 +138,48 @@ impl Router {
     /// Whether this node has a promise of the range that reaches `at`.
     pub(crate) fn is_promised(&self, route: &Route, at: TxnId) -> bool {
         let reaches = |Kept { promise, is_late }: &Kept| {
-            !is_late && promise.generation == route.descriptor.generation && at <= promise.at
+            !is_late && promise.generation == route.descriptor.generation && promise.reaches(at)
         };
         self.promises.lock().get(&route.descriptor.id).is_some_and(reaches)
     }
 
     /// Answers reads at `at` from this node's replica, if a promise allows that.
     pub(crate) async fn read_nearby(&self, route: &Route, reads: &[Read], at: TxnId) -> Option<Vec<ReadResult>> {
+        let promise = self.catch_up(route, at, &|span| reads.iter().any(|read| read.overlaps(span))).await?;
+        self.participants.read_replica(route.descriptor.id, &promise, reads, at)
+    }
+
+    /// Whether reads are unchanged in `(from, to]`, if a promise allows this node's replica to tell.
+    pub(crate) async fn refresh_nearby(
+        &self,
+        route: &Route,
+        reads: &[ReadSpan],
+        (from, to): (TxnId, TxnId),
+    ) -> Option<bool> {
+        let promise = self.catch_up(route, to, &|span| reads.iter().any(|read| read.span.overlaps(span))).await?;
+        self.participants.refresh_replica(route.descriptor.id, &promise, reads, (from, to))
+    }
+
+    /// The kept promise, if it [covers](RangePromise::covers) a request. Gives the replica a moment to apply what it names.
+    async fn catch_up(
+        &self,
+        route: &Route,
+        at: TxnId,
+        is_asked: &(dyn Fn(&Span) -> bool + Sync),
+    ) -> Option<Arc<RangePromise>> {
         let range = route.descriptor.id;
         let (promise, is_late) = self.promises.lock().get(&range).map(|kept| (kept.promise.clone(), kept.is_late))?;
-        if promise.generation != route.descriptor.generation || !promise.covers(reads, at) {
+        if promise.generation != route.descriptor.generation || !promise.covers(at, is_asked) {
             return None;
         }
         let lags = || self.store().view(range).is_some_and(|view| view.applied < promise.applied.0);
         for _ in (0..CATCHING_UP.0).take_while(|_| !is_late && lags()) {
             self.runtime().sleep(CATCHING_UP.1).await;
         }
-        if lags() {
+        if !is_late && lags() {
             self.promises.lock().entry(range).and_modify(|kept| kept.is_late |= Arc::ptr_eq(&kept.promise, &promise));
+            route.copy.lock().lagged(self.runtime().now());
         }
-        self.participants.read_replica(range, &promise, reads, at)
+        Some(promise)
     }
 }

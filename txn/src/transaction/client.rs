@@ -82,6 +82,8 @@ pub(super) struct Shared {
     pub(super) links: Links,
     /// Held for moments only.
     pub(super) stale: Mutex<super::nearby::Stale>,
+    /// Held for one lookup or change.
+    pub(super) habits: Mutex<super::gaps::Habits>,
     /// The number of sessions so far.
     pub(super) sessions: AtomicU64,
     write_memory: Arc<WriteMemory>,
@@ -162,6 +164,7 @@ impl Client {
             open,
             links: Links::default(),
             stale: Mutex::default(),
+            habits: Mutex::default(),
             sessions: AtomicU64::new(0),
             write_memory: Arc::new(WriteMemory::new(WRITE_MEMORY)),
             admission,

@@ -19,7 +19,7 @@ use super::handle::Transaction;
 use super::observer::End;
 use super::options::{CommitProtocol, Committed, Isolation};
 use super::path::{Load, Past, Way, choose};
-use crate::api::{Holding, Prepare, RecordKey, Reply, Request, TxnMeta};
+use crate::api::{Holding, Prepare, RecordKey, Reply, Request};
 use crate::coordinator::{Abort, Decision, Patience, Refused, unexpected};
 use crate::error::{Error, Result, RetryReason};
 use crate::mvcc::piece;
@@ -267,7 +267,7 @@ impl Transaction {
                 prepare.commit_id = ids.commit_id;
                 // A new ID needs no second check of catalog changes that were found harmless.
                 prepare.catalog_id = prepare.catalog_id.map(|known| known.max(ids.catalog_id));
-                if !self.refresh_outside(prepare.meta, outside, ids.commit_id, recorder).await? {
+                if !self.refresh_outside(outside, ids.commit_id, recorder).await? {
                     return conflict(RetryReason::ReadConflict);
                 }
             }
@@ -357,7 +357,7 @@ impl Transaction {
             if !self.planned_for(ids).await? {
                 return conflict(RetryReason::CatalogChanged);
             }
-            if !self.refresh_outside(meta, &outside, ids.commit_id, recorder).await? {
+            if !self.refresh_outside(&outside, ids.commit_id, recorder).await? {
                 return conflict(RetryReason::ReadConflict);
             }
             let (coordinator, attempt, commit_id) = (self.client.coordinator(), self.attempt, ids.commit_id);
@@ -421,7 +421,6 @@ impl Transaction {
 
     async fn refresh_outside(
         &self,
-        meta: TxnMeta,
         Outside { reads, locks }: &Outside,
         to: TxnId,
         recorder: &Recorder,
@@ -435,7 +434,7 @@ impl Transaction {
             };
         }
         let at = recorder.now();
-        let refreshing = coordinator.refresh(meta, reads.clone(), meta.read_id, to, false);
+        let refreshing = self.refresh(reads.clone(), to);
         // Each check only has to follow the choice of the ID, so they need no order between them.
         let valid = if locks.is_empty() {
             refreshing.await?

@@ -1,106 +1,204 @@
-//! Saves reads of absent keys: after a run of adjacent inserts, one look-ahead scan shows how far the keys stay absent.
+//! Saves reads of absent keys: a miss may bring back how far the keys behind it are absent too (`participant/gaps.rs`).
 //!
 //! ```text
-//!   insert   k.00 k.01 .. k.0f     each is read first, and is absent; they differ in their last byte only
-//!   look     (k.0f, end of k.)     one scan finds the next stored key, say k.c8
-//!   insert   k.10 .. k.c7          absent without a request
+//!   insert   order 7, line 1        is read first, and is absent; the reply says so of all later lines of order 7
+//!   insert   order 7, lines 2..10   absent without a request
 //! ```
-//! The look-ahead is a read at S that the transaction does not depend on. Each key is still noted as read, and
-//! validated at the commit.
+//! A gap costs the leader two seeks, and its promise may push a writer. So a transaction asks for one only after it has written, and only
+//! where it is likely to use it:
+//!
+//! ```text
+//!   streak   its misses in an index ascend, and differ in their last bytes only: two misses at another node, many at its own
+//!   habit    the node's transactions have lately used the gaps of this index at other nodes: at the first miss
+//! ```
+//! The gap reaches no further than the keys that differ in as many last bytes. The transaction does not depend on it as a whole: each
+//! key is still noted as read, and validated at the commit. A read that locks uses no gap, since it has to wait for the key's writer.
 //!
 //! Invariant: a gap is empty at one S, and is forgotten with it.
 
+use super::batch::common_prefix;
 use super::handle::Transaction;
 use super::reads::Key;
+use super::request::Rows;
 use crate::TxnId;
-use crate::api::{Read, ReadResult};
+use crate::api::{MOST_GAPS, Read, ReadResult};
+use crate::lock::is_of_table;
 use crate::router::Route;
-use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use std::sync::Arc;
-use std::time::Duration;
+use quorate_storage::{Feature, Span};
+use std::collections::BTreeMap;
 
-/// The number of absent neighbours after which a look-ahead pays off. A transaction with fewer writes is not tracked.
-const STREAK: u64 = 16;
-/// Maximum number of streaks tracked at once: a row may have several unique keys.
-const MOST_STREAKS: usize = 8;
-/// Time limit of a look-ahead, beyond two round trips. It waits for the intents of keys that the transaction may never want, and those of a
-/// prepared transaction can stay for days.
-const PATIENCE: Duration = Duration::from_millis(100);
+/// The first bytes of a key, which name its index.
+const INDEX_BYTES: usize = 9;
+/// The most last bytes in which the keys of a streak differ: those of an integer of 32 bits.
+const MOST_TAIL: usize = 5;
+/// The misses after which a gap pays at this node's own leader. A transaction with fewer writes is not tracked there.
+const LOCAL_STREAK: u64 = 16;
+/// Each unused gap doubles the misses that the next one waits for, up to this many times.
+const MOST_DOUBLINGS: u32 = 8;
+/// The unused gaps in a row that end a habit.
+const CREDIT: u8 = 8;
+/// Maximum number of habits; one more clears them.
+const MOST_HABITS: usize = 4_096;
 
-/// The streaks of a transaction.
+/// The streaks of a transaction, one for each of a few indexes.
 #[derive(Debug, Default)]
 pub(super) struct Gaps {
     read_id: TxnId,
     streaks: Vec<Streak>,
-    /// A look-ahead has failed, so no more are made.
-    is_off: bool,
 }
 
-/// Absent keys that differ in their last byte only.
-#[derive(Debug)]
+/// The latest misses of a transaction in one index.
+#[derive(Debug, Default)]
 struct Streak {
-    prefix: Key,
-    absent: u64,
+    last: Key,
+    /// The misses in a row that have ascended, since the last gap.
+    misses: u64,
+    doublings: u32,
     gap: Option<Span>,
+    /// The most last bytes in which a key that was found in the gap differs from its first; zero while the gap is unused.
+    used_tail: usize,
+    is_remote: bool,
+}
+
+/// The indexes whose gaps at other nodes have lately saved requests.
+#[derive(Debug, Default)]
+pub(super) struct Habits(BTreeMap<Key, Habit>);
+
+#[derive(Clone, Copy, Debug)]
+struct Habit {
+    tail: usize,
+    credit: u8,
+}
+
+fn index_of(key: &[u8]) -> &[u8] {
+    &key[..key.len().saturating_sub(1).min(INDEX_BYTES)]
+}
+
+impl Streak {
+    fn is_of(&self, key: &[u8]) -> bool {
+        index_of(&self.last) == index_of(key)
+    }
+
+    /// The number of last bytes in which `key` differs from the last miss, if it continues the streak.
+    fn tail_of(&self, key: &[u8]) -> Option<usize> {
+        Some(key.len() - common_prefix(&self.last, key)).filter(|tail| *self.last < *key && *tail <= MOST_TAIL)
+    }
+
+    fn is_due(&self, is_remote: bool) -> bool {
+        self.used_tail > 0 || self.misses >= (if is_remote { 1 } else { LOCAL_STREAK }) << self.doublings
+    }
+
+    fn missed(&mut self, key: &[u8], gap: Option<Span>, is_remote: bool) {
+        self.misses = if self.tail_of(key).is_some() && gap.is_none() { self.misses + 1 } else { 1 };
+        self.last = Key::from_slice(key);
+        if gap.is_some() {
+            self.doublings = if self.used_tail > 0 { 1 } else { MOST_DOUBLINGS.min(self.doublings + 1) };
+            (self.gap, self.used_tail, self.is_remote) = (gap, 0, is_remote);
+        }
+    }
 }
 
 impl Gaps {
-    /// Whether nothing is stored under `key` at `read_id`.
-    pub fn contains(&self, key: &[u8], read_id: TxnId) -> bool {
-        (self.read_id == read_id || planted("gap-kept-at-new-id"))
-            && self.streaks.iter().flat_map(|streak| &streak.gap).any(|span| span.contains(key))
+    fn streak(&self, key: &[u8], read_id: TxnId) -> Option<&Streak> {
+        self.streaks.iter().find(|streak| self.read_id == read_id && streak.is_of(key))
     }
 
-    /// Counts an absent key with this prefix; returns the index of its streak when a look-ahead is due.
-    fn count(&mut self, prefix: &[u8], read_id: TxnId) -> Option<usize> {
+    /// The streak of the index of `key`, which is begun if there is none.
+    fn streak_mut(&mut self, key: &[u8], read_id: TxnId) -> &mut Streak {
         if std::mem::replace(&mut self.read_id, read_id) != read_id {
             self.streaks.clear();
         }
-        let Some(at) = self.streaks.iter().position(|streak| *streak.prefix == *prefix) else {
-            if self.streaks.len() == MOST_STREAKS {
+        let at = self.streaks.iter().position(|streak| streak.is_of(key)).unwrap_or_else(|| {
+            if self.streaks.len() == MOST_GAPS {
                 // Evict a single scattered key if there is one, and a real streak only otherwise.
-                self.streaks.remove(self.streaks.iter().position(|streak| streak.absent == 1).unwrap_or(0));
+                let is_single = |streak: &Streak| streak.misses == 1 && streak.gap.is_none();
+                self.streaks.remove(self.streaks.iter().position(is_single).unwrap_or(0));
             }
-            self.streaks.push(Streak { prefix: Key::from_slice(prefix), absent: 1, gap: None });
-            return None;
-        };
-        self.streaks[at].absent += 1;
-        self.streaks[at].absent.is_multiple_of(STREAK).then_some(at)
+            self.streaks.push(Streak::default());
+            self.streaks.len() - 1
+        });
+        &mut self.streaks[at]
+    }
+}
+
+impl Habits {
+    fn tail(&self, key: &[u8]) -> Option<usize> {
+        self.0.get(index_of(key)).map(|habit| habit.tail)
+    }
+
+    fn got_gap(&mut self, key: &[u8]) {
+        match self.0.get_mut(index_of(key)) {
+            Some(Habit { credit: 1, .. }) => drop(self.0.remove(index_of(key))),
+            Some(habit) => habit.credit -= 1,
+            None => {}
+        }
+    }
+
+    fn used_gap(&mut self, key: &[u8], tail: usize) {
+        if self.0.len() == MOST_HABITS {
+            self.0.clear();
+        }
+        self.0.insert(Key::from_slice(index_of(key)), Habit { tail, credit: CREDIT });
     }
 }
 
 impl Transaction {
-    /// Notes that the range of `route` reported `key` as absent, and looks ahead if that is due.
-    pub(super) async fn found_absent(&mut self, key: &[u8], route: &Arc<Route>) {
-        if self.overlay.mark() < STREAK || self.gaps.is_off {
-            return;
+    /// Whether a gap shows that nothing is stored under `key` at S.
+    pub(super) fn is_in_gap(&mut self, key: &[u8]) -> bool {
+        if self.gaps.read_id != self.read_id && !planted("gap-kept-at-new-id") {
+            return false;
         }
-        let Some((_, prefix)) = key.split_last() else { return };
-        let Some(at) = self.gaps.count(prefix, self.read_id) else { return };
-        let behind = Span::new(Span::point(key).end, Span::prefix(prefix).end);
-        let Some(span) = behind.intersect(&route.descriptor.span) else { return };
-        let gap = Box::pin(self.gap_at_start(span, route)).await;
-        self.gaps.is_off = gap.is_none();
-        self.gaps.streaks[at].gap = gap;
+        for streak in &mut self.gaps.streaks {
+            let Some(gap) = streak.gap.as_ref().filter(|gap| gap.contains(key)) else { continue };
+            let tail = gap.start.len() - common_prefix(&gap.start, key);
+            if tail > streak.used_tail {
+                streak.used_tail = tail;
+                if streak.is_remote {
+                    self.client.shared.habits.lock().used_gap(key, tail);
+                }
+            }
+            return true;
+        }
+        false
     }
 
-    /// The part of `span` before its first stored key; `None` if the range does not answer promptly. An error that
-    /// matters will recur at the next read.
-    async fn gap_at_start(&self, span: Span, route: &Arc<Route>) -> Option<Span> {
-        let make = || vec![Read::Scan { span: span.clone(), limit: 1, reverse: false }];
-        let look = self.send_read(route, &make, None, false);
-        let router = self.client.router();
-        let answer = router.runtime().timeout(PATIENCE + 2 * router.longest_round_trip(), look).await?.ok()?;
-        let end = match answer.as_ref().and_then(|rows| rows.results.first()) {
-            Some(ReadResult::Pairs { pairs, resume }) => match (pairs.first(), resume) {
-                (Some((first, _)), _) => first.to_vec(),
-                (None, Some(rest)) => rest.start.clone(),
-                (None, None) => span.end,
-            },
-            // The range has been split.
-            _ => span.start.clone(),
-        };
-        Some(Span { start: span.start, end })
+    /// Whether another node leads the range; `None` if the transaction does not track its misses there.
+    fn tracks_misses(&self, route: &Route) -> Option<bool> {
+        let writes = self.overlay.mark();
+        let is_remote = writes > 0 && self.client.is_networked() && !self.client.router().is_local(route.descriptor.id);
+        ((is_remote || writes >= LOCAL_STREAK) && self.client.version().has(Feature::Gaps)).then_some(is_remote)
+    }
+
+    /// The gaps to ask for with these reads without locks: at most one for each index, behind its last key.
+    pub(super) fn wanted_gaps(&self, route: &Route, reads: &[Read]) -> Vec<Span> {
+        let mut wanted: Vec<Span> = Vec::new();
+        let Some(is_remote) = self.tracks_misses(route).filter(|_| reads.len() <= MOST_GAPS) else { return wanted };
+        for read in reads {
+            let Read::Get { key } = read else { continue };
+            let streak = self.gaps.streak(key, self.read_id).filter(|streak| streak.is_due(is_remote));
+            let habit = if is_remote { self.client.shared.habits.lock().tail(key) } else { None };
+            let Some(tail) = streak.and_then(|streak| streak.tail_of(key)).max(habit) else { continue };
+            let shared = key.len().saturating_sub(tail).max(index_of(key).len());
+            wanted.retain(|gap| index_of(&gap.start) != index_of(key));
+            wanted.extend(Span::new(key.clone(), Span::prefix(&key[..shared]).end).intersect(&route.descriptor.span));
+        }
+        wanted
+    }
+
+    /// Notes the misses in a range's answer to reads of `keys` without locks, and takes the gaps that came with it.
+    pub(super) fn note_misses<'k>(&mut self, route: &Route, keys: impl Iterator<Item = &'k [u8]>, rows: &mut Rows) {
+        let is_miss = |result: &ReadResult| matches!(result, ReadResult::Value(None));
+        if rows.results.len() > MOST_GAPS || !rows.results.iter().any(is_miss) {
+            return;
+        }
+        let Some(is_remote) = self.tracks_misses(route) else { return };
+        for (key, _) in keys.zip(&rows.results).filter(|(key, result)| is_miss(result) && is_of_table(key)) {
+            let gap = rows.gaps.iter().position(|gap| gap.start == key).map(|at| rows.gaps.swap_remove(at));
+            if is_remote && gap.is_some() {
+                self.client.shared.habits.lock().got_gap(key);
+            }
+            self.gaps.streak_mut(key, self.read_id).missed(key, gap, is_remote);
+        }
     }
 }

@@ -280,30 +280,37 @@ impl Transaction {
         }
         let gets = |asked: &[usize]| asked.iter().map(|&at| Read::Get { key: keys[at].clone() }).collect();
         let mut round = Round::default();
+        let mut add = |txn: &mut Transaction, route: &Route, asked: Vec<usize>, mut rows: Option<Rows>| {
+            if let Some(rows) = rows.as_mut().filter(|_| lock.is_none()) {
+                txn.note_misses(route, asked.iter().map(|at| keys[*at].as_slice()), rows);
+            }
+            round.add(asked, rows)
+        };
         if by_range.len() == 1
             && let Some((_, (route, asked))) = by_range.pop_first()
         {
             let rows = self.send_only_read(&route, &|| gets(&asked), lock, false).await?;
-            round.add(asked, rows)?;
+            add(self, &route, asked, rows)?;
         } else {
             self.fix_start().await?;
-            let (this, received) = (&*self, &AtomicUsize::new(0));
-            let read = |(route, asked): (Arc<Route>, Vec<usize>)| async move {
-                if received.load(Relaxed) >= PART_BYTES && asked.first() != wanted.first() {
-                    return Ok((asked, None));
-                }
-                let rows = this.send_read(&route, &|| gets(&asked), lock, false).await?;
-                received.fetch_add(rows.as_ref().map_or(0, Rows::bytes), Relaxed);
-                Ok::<_, Error>((asked, rows))
-            };
+            let received = &AtomicUsize::new(0);
             for wave in waves(by_range.into_values().collect()) {
+                let this = &*self;
+                let read = |(route, asked): (Arc<Route>, Vec<usize>)| async move {
+                    if received.load(Relaxed) >= PART_BYTES && asked.first() != wanted.first() {
+                        return Ok((route, asked, None));
+                    }
+                    let rows = this.send_read(&route, &|| gets(&asked), lock, false).await?;
+                    received.fetch_add(rows.as_ref().map_or(0, Rows::bytes), Relaxed);
+                    Ok::<_, Error>((route, asked, rows))
+                };
                 let answers = try_join_all(wave.into_iter().map(read)).await;
                 if matches!(answers, Err(Error::Retry(RetryReason::LocksLost))) {
                     self.reclaim_locks().await?;
                     return Ok(Round { missing: [wanted, postponed].concat(), ..Round::default() });
                 }
-                for (asked, rows) in answers? {
-                    round.add(asked, rows)?;
+                for (route, asked, rows) in answers? {
+                    add(self, &route, asked, rows)?;
                 }
             }
             round.missing.sort_unstable();

@@ -23,6 +23,7 @@ use crate::lock::{Grant, TakenLocks};
 use crate::oracle::{CommitIds, Reading};
 use crate::router::Wish;
 use crate::{Attempt, Columns, CommitToken, ReadSpan, StartId, TxnId};
+use parking_lot::Mutex;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, RangeId, Span, invariant};
 use std::collections::BTreeMap;
@@ -106,6 +107,8 @@ pub struct Transaction {
     /// A cache of the rows read from their ranges.
     pub(super) known: Known,
     pub(super) gaps: Gaps,
+    /// The ranges whose local copies it has read. Held for one lookup or addition.
+    pub(super) copies: Mutex<Vec<RangeId>>,
     pub(super) large_reads: super::large_values::LargeReads,
     pub(super) requests: super::scan_many::RequestCounter,
     /// A row that was read before it was applied.
@@ -192,6 +195,7 @@ impl Transaction {
             sees: NEWEST,
             known: Known::default(),
             gaps: Gaps::default(),
+            copies: Mutex::default(),
             large_reads: Default::default(),
             requests: Default::default(),
             speculated: None,
@@ -580,8 +584,7 @@ impl Transaction {
         self.bound_reads();
         let mut spans = self.reads.spans(|_| false);
         spans.extend(self.reads.overwritten().cloned());
-        let coordinator = self.client.coordinator();
-        if !coordinator.refresh(self.meta(), spans, self.read_id, reading.read_id, false).await? {
+        if !self.refresh(spans, reading.read_id).await? {
             return Err(Error::Retry(RetryReason::ReadConflict));
         }
         self.read_id = reading.read_id;

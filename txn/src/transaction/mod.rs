@@ -19,7 +19,7 @@
 //!   READ COMMITTED   those that must stay valid             nothing newer than the S of the statement that wrote
 //! ```
 //! S may travel with the first request (`deferred`). Far from a leader, the own replica answers reads (`nearby`),
-//! and a lone call leaves its locks to the commit (`postponed`).
+//! and a lone call leaves its locks to the commit (`postponed`). On a local network it answers for hardly written ranges (`copies`).
 //!
 //! A statement reads the state in which it began (`statement`).
 //!
@@ -50,6 +50,7 @@ mod catalog;
 mod client;
 mod commit;
 mod constraint_locks;
+mod copies;
 mod cut;
 mod deferred;
 mod detached;

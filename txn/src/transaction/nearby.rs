@@ -241,7 +241,8 @@ impl Transaction {
         start: Option<Start>,
         waited: &mut Duration,
     ) -> Result<Visited> {
-        let (router, locks) = (self.client.router(), !matches!(request, Request::Read { lock: None, .. }));
+        let (router, locks) =
+            (self.client.router(), !matches!(request, Request::Read { lock: None, .. } | Request::ReadWithGaps { .. }));
         let promise = self.wish.filter(|_| !locks && router.distant_leader(route).is_some());
         let visit = Visit { request: addressed(route, request), start, promise };
         let began = router.runtime().now();

@@ -57,7 +57,10 @@ impl Transaction {
             let make = || vec![Read::Get { key: key.to_vec() }];
             self.note_key_lock(route.descriptor.id, key, lock);
             let speculative = self.may_speculate(lock);
-            let Some(rows) = self.send_only_read(&route, &make, lock, speculative).await? else { continue };
+            let Some(mut rows) = self.send_only_read(&route, &make, lock, speculative).await? else { continue };
+            if lock.is_none() {
+                self.note_misses(&route, std::iter::once(key), &mut rows);
+            }
             self.granted(&rows, lock, std::iter::once(key))?;
             self.drawn = rows.drawn.or(self.drawn);
             if let Some(newest) = rows.newest
@@ -72,9 +75,6 @@ impl Transaction {
                 self.speculate(key, id, value.clone(), columns);
             }
             self.note_point(key, value.as_ref(), lock, columns);
-            if value.is_none() && lock.is_none() {
-                self.found_absent(key, &route).await;
-            }
             return Ok(value);
         }
     }
@@ -242,11 +242,11 @@ impl Transaction {
     }
 
     /// The row of `key`, if it was read at this S and is locked as wanted.
-    pub(super) fn known(&self, key: &[u8], lock: Lock) -> Option<Option<Bytes>> {
+    pub(super) fn known(&mut self, key: &[u8], lock: Lock) -> Option<Option<Bytes>> {
         if self.is_deferred() {
             return None;
         }
-        if lock.is_none() && self.gaps.contains(key, self.read_id) {
+        if lock.is_none() && self.is_in_gap(key) {
             return Some(None);
         }
         self.known.get(key, self.read_id, lock.map(|(mode, _)| mode))

@@ -10,6 +10,7 @@ use crate::error::{Error, Result, RetryReason};
 use crate::lock::{Grant, Owner};
 use crate::oracle::CommitIds;
 use crate::router::{Answer, Route};
+use quorate_storage::Span;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +28,8 @@ pub(super) struct Rows {
     pub speculated: Option<TxnId>,
     /// See [`Reply::LockedAfter`].
     pub after: TxnId,
+    /// See [`Reply::RowsWithGaps`].
+    pub gaps: Vec<Span>,
 }
 
 impl Rows {
@@ -40,7 +43,7 @@ impl Rows {
     }
 
     pub fn unlocked(results: Vec<ReadResult>) -> Rows {
-        Rows { grant: None, results, newest: None, drawn: None, speculated: None, after: TxnId(0) }
+        Rows { grant: None, results, newest: None, drawn: None, speculated: None, after: TxnId(0), gaps: Vec::new() }
     }
 }
 
@@ -74,6 +77,12 @@ impl Transaction {
         {
             return Ok(Some(rows));
         }
+        if lock.is_none()
+            && self.prefers_copy(route)
+            && let Some(rows) = self.read_copy(route, make, &mut waited).await?
+        {
+            return Ok(Some(rows));
+        }
         let sending = pin!(self.client.router().send(route, || self.request_of(route, make(), lock, speculative)));
         match self.awaiting(route, lock.is_some(), waited, sending).await?.answer {
             Answer::Reply(reply) => self.rows_of(route, reply).map(Some),
@@ -94,9 +103,11 @@ impl Transaction {
                     Request::Lock { meta, reads, lock, speculative, order, held }
                 }
             }
-            lock => {
-                Request::Read { meta, reads, lock: lock.map(|(mode, wait)| (mode.known_to_all(), wait)), speculative }
-            }
+            Some((mode, wait)) => Request::Read { meta, reads, lock: Some((mode.known_to_all(), wait)), speculative },
+            None => match self.wanted_gaps(route, &reads) {
+                gaps if gaps.is_empty() => Request::Read { meta, reads, lock: None, speculative },
+                gaps => Request::ReadWithGaps { meta, reads, gaps },
+            },
         }
     }
 
@@ -128,10 +139,11 @@ impl Transaction {
         let routed = |grant: Option<Grant>| grant.map(|grant| (Arc::clone(route), grant));
         match reply {
             Reply::Rows { results, newest, drawn, speculated } => {
-                Ok(Rows { grant: None, results, newest, drawn, speculated, after: TxnId(0) })
+                Ok(Rows { newest, drawn, speculated, ..Rows::unlocked(results) })
             }
+            Reply::RowsWithGaps { results, gaps } => Ok(Rows { gaps, ..Rows::unlocked(results) }),
             Reply::Locked { results, newest, drawn, speculated, grant } => {
-                Ok(Rows { grant: routed(grant), results, newest, drawn, speculated, after: TxnId(0) })
+                Ok(Rows { grant: routed(grant), newest, drawn, speculated, ..Rows::unlocked(results) })
             }
             Reply::LockedAfter { results, newest, grant, after } => {
                 // A serializable transaction must not rest on a state before the former holder's commit.

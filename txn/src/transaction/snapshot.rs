@@ -90,7 +90,7 @@ impl Transaction {
         self.bound_reads();
         let mut spans = self.reads.spans(|_| false);
         spans.extend(self.reads.overwritten().cloned());
-        self.client.coordinator().refresh(self.meta(), spans, self.read_id, to, false).await
+        self.refresh(spans, to).await
     }
 
     /// Lets the transaction read at S without locks, and without checking those reads at its commit. It must not write meanwhile.

@@ -104,6 +104,26 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("a_gap_that_is_kept_is_noticed"),
     },
     Mutation {
+        name: "gap-passes-intent",
+        what: "a gap includes keys whose writes may still commit at or below S",
+        finder: Finder::Test("a_gap_ends_at_a_write_that_may_commit_below_it"),
+    },
+    Mutation {
+        name: "copy-unpromised",
+        what: "a replica is read under a promise below S",
+        finder: Finder::Test("a_copy_shows_a_price_that_was_acknowledged"),
+    },
+    Mutation {
+        name: "copy-unrefreshed",
+        what: "the reads of a local copy are not refreshed",
+        finder: Finder::Test("the_reads_of_a_copy_are_refreshed"),
+    },
+    Mutation {
+        name: "copy-ignores-locks",
+        what: "a local copy refreshes reads that hold or imply locks",
+        finder: Finder::Test("the_leader_checks_the_locks_that_reads_of_a_copy_imply"),
+    },
+    Mutation {
         name: "snapshot-follows-read-id",
         what: "a scan at READ COMMITTED goes on at the S that a statement inside it has moved to",
         finder: Finder::Test("a_snapshot_that_follows_the_read_id_is_noticed"),

@@ -27,8 +27,8 @@ async fn ascending_keys_take_few_requests_and_meet_the_stored_ones() {
     world.write(&[(&row(100), "old"), (&row(101), "old"), (&row(254), "old")]).await;
     let mut txn = world.begin().await;
     assert_eq!(insert(&mut txn, 0..255).await, [100, 101, 254]);
-    // 32 keys and a look, two stored keys, 16 keys and a look, a stored key.
-    assert_eq!(txn.requests().all, 53);
+    // 33 keys, the last with a gap; two stored keys; a key with a gap; a stored key.
+    assert_eq!(txn.requests().all, 37);
     txn.commit().await.unwrap();
 }
 
@@ -68,6 +68,6 @@ async fn a_prepared_neighbour_is_not_waited_for() {
     world.write(&[(&key(0, "later"), "")]).await;
     let mut txn = world.begin().await;
     insert(&mut txn, 0..100).await;
-    assert_eq!(txn.requests().all, 101, "one look, which was given up");
+    assert_eq!(txn.requests().all, 33, "the gap ends at the intent");
     txn.commit().await.unwrap();
 }

@@ -1,0 +1,69 @@
+//! Promises for local copies: a leader gives them while its range is hardly written (`router/copies.rs` asks for them).
+//!
+//! Under steady readers the promised ID follows the newest one closely, so nearly every writer is pushed. Two rules bound that cost.
+//!
+//! ```text
+//!   rate    a range that takes more than ten writes a second gives no promises, until it has been quiet for two seconds
+//!   pause   a commit that is sent back to its gateway stops promises for a moment, in which it returns with a new ID
+//! ```
+//! A push counts as a further write, so a slow writer that is pushed again and again ends the promises by the first rule. Three-phase
+//! commit, which a pushed commit falls back to, draws its ID after its votes and cannot be pushed.
+
+use super::service::Participant;
+use crate::TxnId;
+use crate::api::Reply;
+use quorate_net::runtime::Instant;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The rate is limited by a leaky bucket: each write adds this much debt, and the passing time pays it off.
+const WRITE_DEBT: Duration = Duration::from_millis(100);
+/// The debt up to which promises are given.
+const TOLERATED: Duration = Duration::from_secs(1);
+/// The debt beyond which writes are not counted.
+const MOST_DEBT: Duration = Duration::from_secs(3);
+/// How long promises are declined after a push.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// The recent writes of a range. A write only counts itself; the debt is settled when a promise is asked for.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct WriteRate {
+    /// The writes since `settled`.
+    writes: u32,
+    settled: Option<Instant>,
+    debt: Duration,
+    paused_until: Option<Instant>,
+}
+
+impl WriteRate {
+    /// Counts a commit, a vote or a chunk.
+    pub fn wrote(&mut self) {
+        self.writes = self.writes.saturating_add(1);
+    }
+
+    /// Notes that a commit is sent back for an ID that a promise of the whole range rules out.
+    pub fn pushed(&mut self, now: Instant) {
+        self.wrote();
+        self.paused_until = Some(now + PAUSE);
+    }
+
+    /// The time for which a leadership that began at `since` declines promises; zero if it gives one now.
+    fn declines_for(&mut self, since: Instant, now: Instant) -> Duration {
+        let paid = now.saturating_duration_since(self.settled.replace(now).unwrap_or(since));
+        let owed = self.debt + WRITE_DEBT * std::mem::take(&mut self.writes);
+        self.debt = owed.saturating_sub(paid).min(MOST_DEBT);
+        let pause = self.paused_until.map_or(Duration::ZERO, |until| until.saturating_duration_since(now));
+        self.debt.saturating_sub(TOLERATED).max(pause)
+    }
+}
+
+impl Participant {
+    /// Handles a [`crate::api::Request::Promise`].
+    pub(super) async fn promise_to_copy(self: &Arc<Self>, generation: u64, at: TxnId) -> Reply {
+        let declined = self.state.lock().write_rate.declines_for(self.since, self.runtime.now());
+        if !declined.is_zero() {
+            return Reply::Unpromised(declined.max(PAUSE));
+        }
+        self.promise_whole(generation, at, true).await.map_or(Reply::Unpromised(PAUSE), Reply::Promised)
+    }
+}
