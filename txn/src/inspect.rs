@@ -15,6 +15,7 @@ use quorate_net::Runtime;
 use quorate_storage::RangeId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Maximum number of locks, undecided transactions and waits that a node reports.
@@ -205,18 +206,22 @@ impl Open {
 pub(crate) struct Commits {
     /// Counts by commit path and reason. Locked for one addition.
     counts: Mutex<BTreeMap<(&'static str, Option<&'static str>), u64>>,
+    /// The sum of the ranges that the commits have written.
+    ranges: AtomicU64,
 }
 
 impl Commits {
     /// Counts one commit.
     pub fn count(&self, path: CommitPath) {
-        let way = match path {
-            CommitPath::ReadOnly => ("read only", None),
-            CommitPath::One => ("one range", None),
-            CommitPath::Fast { .. } => ("one round", None),
-            CommitPath::ThreePhase { reason, .. } => ("three-phase", Some(reason.word())),
-        };
-        *self.counts.lock().entry(way).or_default() += 1;
+        let reason = if let CommitPath::ThreePhase { reason, .. } = path { Some(reason.word()) } else { None };
+        *self.counts.lock().entry((path.name(), reason)).or_default() += 1;
+        if path != CommitPath::ReadOnly {
+            self.ranges.fetch_add(path.ranges() as u64, Ordering::Relaxed);
+        }
+    }
+
+    pub fn written_ranges(&self) -> u64 {
+        self.ranges.load(Ordering::Relaxed)
     }
 
     /// All counts, by commit path and reason.

@@ -4,7 +4,8 @@
 //! ```text
 //!   Attempt(way) ─ CommitId ─ Refreshed ─ Answer of each participant ... ─ (the next attempt) ─ the client's answer
 //! ```
-//! The coordinator notes each step when it ends; steps that ran side by side overlap in time.
+//! The coordinator notes each step when it ends; steps that ran side by side overlap in time. A statement asks the oracle before it
+//! has a transaction, so its requests for IDs are counted apart from that ([`counting_oracle_requests`]).
 //!
 //! Invariant: nothing reads it to decide anything.
 
@@ -15,6 +16,7 @@ use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_net::runtime::Instant;
 use quorate_storage::RangeId;
+use std::cell::Cell;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,6 +40,27 @@ pub enum CommitPath {
         /// Why one round would not do.
         reason: Reason,
     },
+}
+
+impl CommitPath {
+    /// The number of ranges that the commit writes.
+    pub fn ranges(self) -> usize {
+        match self {
+            CommitPath::ReadOnly => 0,
+            CommitPath::One => 1,
+            CommitPath::Fast { participants } | CommitPath::ThreePhase { participants, .. } => participants,
+        }
+    }
+
+    /// The name of the path in the system tables.
+    pub fn name(self) -> &'static str {
+        match self {
+            CommitPath::ReadOnly => "read only",
+            CommitPath::One => "one range",
+            CommitPath::Fast { .. } => "one round",
+            CommitPath::ThreePhase { .. } => "three-phase",
+        }
+    }
 }
 
 /// Why a transaction was committed by three-phase commit.
@@ -192,6 +215,24 @@ impl fmt::Display for CommitPath {
             }
         }
     }
+}
+
+tokio::task_local! {
+    static ORACLE_REQUESTS: Cell<u64>;
+}
+
+/// Runs `work`, inside of which [`oracle_requests`] tells how often it has asked for IDs.
+pub fn counting_oracle_requests<F: Future>(work: F) -> impl Future<Output = F::Output> {
+    ORACLE_REQUESTS.scope(Cell::new(0), work)
+}
+
+/// The requests for IDs so far; zero outside of [`counting_oracle_requests`].
+pub fn oracle_requests() -> u64 {
+    ORACLE_REQUESTS.try_with(Cell::get).unwrap_or(0)
+}
+
+pub(crate) fn count_oracle_request() {
+    ORACLE_REQUESTS.try_with(|count| count.set(count.get() + 1)).unwrap_or_default();
 }
 
 /// Beyond this many steps, the blocks of a large commit are only counted.

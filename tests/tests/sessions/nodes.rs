@@ -1,6 +1,6 @@
 //! Rights and sequences that change on another node, and the requests that a statement sends to other nodes.
 
-use super::scene;
+use super::{Session, scene};
 
 #[test]
 fn revoke_and_drop_role_reach_the_open_transactions_of_other_nodes() {
@@ -34,6 +34,42 @@ fn setval_reaches_the_blocks_of_other_nodes() {
     scene("", async |_, mut one, mut other| {
         other.run("SELECT setval('t_id_seq', 500)").await;
         assert_eq!(one.number("nextval('t_id_seq')").await, 501);
+    });
+}
+
+/// The totals of a statement under EXPLAIN ANALYZE, without its times.
+async fn totals(session: &mut Session, sql: &str) -> String {
+    let plan = session.0.query(&format!("EXPLAIN ANALYZE {sql}")).await.unwrap();
+    let lines = plan.iter().map(|row| row[0].text()).skip_while(|line| !line.starts_with("Rows: "));
+    assert!(plan.last().unwrap()[0].text().starts_with("Execution Time: "), "{plan:?}");
+    Vec::from_iter(lines.filter(|line| !line.contains("Time: "))).join("; ")
+}
+
+#[test]
+fn explain_analyze_counts_the_requests_and_the_commit_of_a_statement() {
+    scene("", async |_, mut far, mut other| {
+        other.run("CREATE TABLE pair (id INT PRIMARY KEY, n INT); INSERT INTO pair VALUES (1, 0), (2, 0)").await;
+        far.run("SELECT * FROM pair").await;
+        let read = "Rows: 1; Requests to Ranges: 1; Requests to Other Nodes: 1; Requests to the Oracle: 0";
+        assert_eq!(totals(&mut far, "SELECT n FROM pair WHERE id = 1").await, read, "its S comes with its row");
+        let commit = "Commit Path: one range; Ranges Written: 1; Commit Rounds: 1; Commit Messages: 2";
+        assert_eq!(totals(&mut far, "UPDATE pair SET n = 1 WHERE id = 1").await, format!("{read}; {commit}"));
+        let none = "Rows: 1; Requests to Ranges: 0; Requests to Other Nodes: 0; Requests to the Oracle: 1";
+        assert_eq!(totals(&mut far, "SELECT 1").await, none);
+        far.run("BEGIN").await;
+        assert_eq!(totals(&mut far, "UPDATE pair SET n = 2 WHERE id = 1").await, read, "it has not committed");
+        far.run("COMMIT").await;
+
+        far.run("ALTER TABLE pair SPLIT AT VALUES (2)").await;
+        far.run("SELECT * FROM pair").await;
+        let work = "(SELECT sum(written_ranges)::int8 FROM quorate.work)";
+        let before = far.number(work).await;
+        let plan = far.0.query("EXPLAIN (ANALYZE, FORMAT XML) UPDATE pair SET n = 3").await.unwrap();
+        let document = plan[0][0].text();
+        assert!(document.contains("<Ranges-Written>2</Ranges-Written>"), "{document}");
+        assert!(document.ends_with("</Execution-Time>\n  </Query>\n</explain>"), "{document}");
+        assert!(far.number(work).await >= before + 2);
+        assert!(far.number("(SELECT sum(remote_requests)::int8 FROM quorate.work)").await >= 6);
     });
 }
 

@@ -330,6 +330,7 @@ impl OracleClient {
     }
 
     async fn batched(&self, want: Want) -> Result<Allocation> {
+        crate::trace::count_oracle_request();
         if let Some(allocation) = self.service().serve_now(&ask_for(std::iter::once(want))) {
             return Ok(allocation);
         }

@@ -290,6 +290,15 @@ impl Participants {
         self.parts.seams.requests.load(Ordering::Relaxed)
     }
 
+    /// The number of requests for ranges that other nodes have sent here.
+    pub fn remote_requests(&self) -> u64 {
+        self.parts.seams.remote_requests.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn count_remote_request(&self) {
+        self.parts.seams.remote_requests.fetch_add(1, Ordering::Relaxed);
+    }
+
     /// Takes the sample of the keys that were asked for since the last call.
     pub fn take_heat(&self) -> crate::heat::HeatSample {
         std::mem::take(&mut self.parts.seams.heat.lock())

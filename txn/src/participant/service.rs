@@ -84,6 +84,8 @@ pub(super) struct Seams {
     pub round_trip: AtomicU64,
     /// The requests that the participants have accepted.
     pub requests: AtomicU64,
+    /// The requests for ranges that have come from other nodes, whether or not this one leads them.
+    pub remote_requests: AtomicU64,
 }
 
 impl Seams {

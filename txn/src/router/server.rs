@@ -97,6 +97,7 @@ impl Server {
     }
 
     pub(super) async fn handle(&self, request: RangeRequest) -> Reply {
+        self.participants.count_remote_request();
         if let Some(participant) = self.participants.get(request.range) {
             if request.request.may_read_much() {
                 return Box::pin(participant.handle_beside_network(request)).await;

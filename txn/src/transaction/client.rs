@@ -457,6 +457,11 @@ impl Client {
         self.shared.commits.list()
     }
 
+    /// The sum of the ranges that those commits have written.
+    pub fn written_ranges(&self) -> u64 {
+        self.shared.commits.written_ranges()
+    }
+
     /// The statements that run on this node and, once all nodes can be asked for theirs, on those that can be reached.
     #[crate::boxed]
     pub async fn jobs(&self) -> Vec<(NodeId, JobStatus)> {

@@ -295,7 +295,7 @@ pub async fn txn_status(client: &Client, token: &CommitToken) -> Result<TxnStatu
 }
 
 /// All keys, those of the system's own ranges among them.
-fn every_key() -> Span {
+pub(crate) fn every_key() -> Span {
     Span::new([DIRECTORY_PREFIX], [END_PREFIX])
 }
 

@@ -84,6 +84,27 @@ pub enum Question {
     Slots,
     /// A list of the sessions that wait for admission, each an `i32`. Requires `Feature::Health`.
     Delayed,
+    /// A [`Work`]. Requires `Feature::LoadReports`.
+    Work,
+}
+
+/// The work of a node since its start. Pairs count what it has sent, and what it has received.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub struct Work {
+    /// The CPU time of its process, where the system tells it.
+    pub cpu_seconds: Option<f64>,
+    /// Requests that it has evaluated as a leader.
+    pub range_requests: u64,
+    /// Requests for ranges that other nodes have sent to it.
+    pub remote_requests: u64,
+    pub oracle_requests: u64,
+    /// The sum of the ranges that its commits have written.
+    pub written_ranges: u64,
+    pub raft_entries: u64,
+    pub fsyncs: u64,
+    pub calls: [u64; 2],
+    pub messages: [u64; 2],
+    pub datagrams: [u64; 2],
 }
 
 /// A part of the memory of a node.
@@ -152,7 +173,9 @@ impl Monitor {
             Question::Commits => codec::encode(&self.history.commits.list()),
             Question::Heat => codec::encode(&self.history.heat.list()),
             Question::Samples => codec::encode(&self.history.samples()),
-            Question::Size(_) | Question::Scrubs | Question::BeginScrub | Question::Memory => return None,
+            Question::Size(_) | Question::Scrubs | Question::BeginScrub | Question::Memory | Question::Work => {
+                return None;
+            }
         })
     }
 

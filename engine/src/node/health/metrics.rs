@@ -324,9 +324,12 @@ impl Metrics {
         let work = inner.work();
         let both =
             |[sent, received]: [u64; 2]| vec![("sent".into(), sent as f64), ("received".into(), received as f64)];
-        self.one(Counter, "quorate_range_requests", "Requests evaluated as a leader.", work.requests as f64);
+        self.one(Counter, "quorate_range_requests", "Requests evaluated as a leader.", work.range_requests as f64);
+        let (remote, written) = (work.remote_requests as f64, work.written_ranges as f64);
+        self.one(Counter, "quorate_range_remote_requests", "Requests that came from other nodes.", remote);
+        self.one(Counter, "quorate_txn_written_ranges", "Ranges that this node's commits have written.", written);
         self.one(Counter, "quorate_oracle_requests", "Requests answered as the oracle.", work.oracle_requests as f64);
-        self.one(Counter, "quorate_raft_entries", "Entries appended to the Raft log.", work.entries as f64);
+        self.one(Counter, "quorate_raft_entries", "Entries appended to the Raft log.", work.raft_entries as f64);
         self.by(Counter, ["quorate_net_calls", "direction"], "Calls between nodes.", both(work.calls));
         self.by(Counter, ["quorate_net_messages", "direction"], "One-way messages of Raft.", both(work.messages));
         self.by(Counter, ["quorate_net_datagrams", "direction"], "UDP datagrams.", both(work.datagrams));

@@ -47,6 +47,7 @@ impl Inner {
         let (connected, payload) = (self.connected_nodes(), codec::encode(question));
         let feature = match question {
             Question::Memory => Feature::MemoryUse,
+            Question::Work => Feature::LoadReports,
             Question::Slots => Feature::Replication,
             _ => Feature::Monitoring,
         };
@@ -80,6 +81,7 @@ impl Inner {
             Question::Size(spans) => spans,
             Question::Scrubs => return Some(codec::encode(&self.scrub_status())),
             Question::Memory => return Some(codec::encode(&self.memory_parts())),
+            Question::Work => return Some(codec::encode(&self.work())),
             Question::BeginScrub => {
                 self.request_scrub().await;
                 return Some(codec::encode(&true));

@@ -5,6 +5,7 @@
 use crate::node::Inner;
 use crate::node::start::{machine, threads};
 use parking_lot::Mutex;
+use quorate_exec::monitor::Work;
 use quorate_net::Datagrams;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -46,32 +47,31 @@ pub(in crate::node) struct Counters {
     pools: Mutex<BTreeMap<String, f64>>,
 }
 
-/// The work of a node since its start. Pairs count what it has sent, and what it has received.
-pub(super) struct Work {
-    pub(super) requests: u64,
-    pub(super) oracle_requests: u64,
-    pub(super) entries: u64,
-    pub(super) messages: [u64; 2],
-    pub(super) calls: [u64; 2],
-    pub(super) datagrams: [u64; 2],
-}
-
 impl Inner {
     pub(super) fn work(&self) -> Work {
         let (running, counters) = (&self.running, &self.running.counters);
         Work {
-            requests: running.participants.requests(),
+            cpu_seconds: self.process().map(|process| process.cpu_seconds),
+            range_requests: running.participants.requests(),
+            remote_requests: running.participants.remote_requests(),
             oracle_requests: running.client.oracle().service().requests(),
-            entries: running.store.logged_entries(),
+            written_ranges: running.client.written_ranges(),
+            raft_entries: running.store.logged_entries(),
+            fsyncs: running.store.syncs().count(),
             messages: counters.messages.read(),
             calls: counters.calls.read(),
             datagrams: counters.datagrams.get().map_or([0; 2], |datagrams| [datagrams.sent(), datagrams.received()]),
         }
     }
 
+    /// The resources of the process, which say nothing of a simulated node.
+    fn process(&self) -> Option<machine::Process> {
+        if self.runtime.is_simulated() { None } else { machine::Process::current() }
+    }
+
     /// The CPU seconds of each pool of threads; empty on systems without `/proc`.
     pub(super) fn pool_seconds(&self) -> Vec<(String, f64)> {
-        let Some(process) = machine::Process::current().filter(|_| !self.runtime.is_simulated()) else {
+        let Some(process) = self.process() else {
             return Vec::new();
         };
         let (mut now, mut others) = (BTreeMap::<String, f64>::new(), process.cpu_seconds);

@@ -11,8 +11,9 @@ use crate::session::transaction::newer_catalog::{NewerCatalog, is_unknown_name};
 use crate::session::transaction::retry_hint::with_retry_hint;
 use crate::sql::types::Value;
 use quorate_net::Backoff;
-use quorate_net::runtime::Instant;
+use quorate_net::runtime::{Instant, boxed};
 use quorate_planner::plan::PlanBody;
+use quorate_txn::trace::counting_oracle_requests;
 use quorate_txn::{First, Mark, Scope};
 use quorate_types::error::wants_restart;
 use std::sync::Arc;
@@ -67,7 +68,12 @@ impl Session {
             let now = began.take().unwrap_or_else(|| self.gateway.runtime.now());
             // The client gets only the notices of the last attempt.
             self.notices.truncate(notices);
-            let attempted = self.attempt(prepared, &params, alone, start, now, &mut history).await;
+            let attempted = if prepared.analyzed().is_some() {
+                boxed(|| counting_oracle_requests(self.attempt(prepared, &params, alone, start, now, &mut history)))
+                    .await
+            } else {
+                self.attempt(prepared, &params, alone, start, now, &mut history).await
+            };
             // The first retry follows at once, so the S of its restart is still fresh.
             let is_restarted = matches!(&attempted, Err(Failed { error, again: true }) if wants_restart(error));
             start = match start {
@@ -140,7 +146,7 @@ impl Session {
         }
         // Only a transaction's first statement can be retried here: earlier ones cannot be run again.
         let begins = self.block.as_ref().is_none_or(|block| block.statements == 0);
-        let first = match (prepared.statement.kind.is_dml(), alone) {
+        let first = match (prepared.kind_to_run().is_dml(), alone) {
             (false, _) => First::Read,
             (true, false) => First::Write,
             (true, true) => First::OnlyWrite,
@@ -176,7 +182,7 @@ impl Session {
             Err(error) if prepared.has_outdated_literals(&error) => return Err(Failed { error, again: false }),
             Err(error) => Err(error),
         };
-        let (planned, mut attempted) = match result {
+        let (planned, attempted) = match result {
             Ok(done) => done,
             Err(error) if !alone && !history.has_newer_catalog && is_unknown_name(&error) => {
                 return Err(self.failed_on_name(mark, error, begins, history).await);
@@ -200,13 +206,6 @@ impl Session {
                     }
                 }
                 return Err(Failed { error, again });
-            }
-            if let (Attempted::Finished(_, rows), PlanBody::Explain { options, .. }) =
-                (&mut attempted, &planned.program.plan.body)
-                && options.analyze
-                && options.txn
-            {
-                rows.extend(self.explain_commit().into_iter().map(|line| vec![Value::Text(line.into())]));
             }
         }
         let mode = if alone { ExecuteMode::Autocommit } else { ExecuteMode::Pipelined };

@@ -9,6 +9,7 @@
 
 use super::prepared::{Planned, Prepared};
 use crate::error::{Error, SqlState};
+use crate::session::admin::explain::Explained;
 use crate::session::cancel::unless_stopped;
 use crate::session::copy::out::CopyOut;
 use crate::session::transaction::retry_hint::with_retry_hint;
@@ -129,6 +130,8 @@ pub(in crate::session) enum Attempted {
     Streaming(Box<Run>, Vec<Row>),
     /// COPY FROM STDIN wants data.
     CopyIn(Box<Run>),
+    /// An EXPLAIN, whose rows tell of its commit too.
+    Explained(Box<Explained>),
 }
 
 impl Session {
@@ -289,6 +292,10 @@ impl Session {
         let columns = planned.columns.clone();
         let mut execution = match attempted {
             Attempted::Finished(tag, rows) => Execution::with_rows(tag, columns, rows),
+            Attempted::Explained(explained) => {
+                let rows = self.explain_rows(explained, mode == ExecuteMode::Autocommit);
+                Execution::with_rows(CommandTag::new("EXPLAIN"), columns, rows)
+            }
             Attempted::Streaming(run, rows) => {
                 let tag = tag_of(&run);
                 let stream = Some(self.keep_stream(run, self.time_left()));

@@ -6,12 +6,30 @@ use crate::session::transaction::begin::Start;
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::PlanBody;
 
+impl Prepared {
+    /// The statement that an EXPLAIN ANALYZE runs.
+    pub(super) fn analyzed(&self) -> Option<&StatementKind> {
+        match &self.statement.kind {
+            StatementKind::Explain { options, statement } if options.analyze => Some(&statement.kind),
+            _ => None,
+        }
+    }
+
+    /// The kind that decides how it begins. EXPLAIN ANALYZE begins as its statement would, or it would count other requests.
+    pub(super) fn kind_to_run(&self) -> &StatementKind {
+        self.analyzed().unwrap_or(&self.statement.kind)
+    }
+}
+
 impl Planned {
     /// Whether it runs in the executor from its first step on, which lets nothing out before S has confirmed the plan.
     pub(super) fn may_run_deferred(&self) -> bool {
         use PlanBody::{Delete, Insert, Merge, Query, Update, With};
-        let has_operators =
-            matches!(self.program.plan.body, Query(_) | Insert(_) | Update(_) | Delete(_) | Merge(_) | With(_));
+        let body = match &self.program.plan.body {
+            PlanBody::Explain { options, plan } if options.analyze => &plan.body,
+            body => body,
+        };
+        let has_operators = matches!(body, Query(_) | Insert(_) | Update(_) | Delete(_) | Merge(_) | With(_));
         has_operators && self.closed.is_none()
     }
 }
@@ -19,7 +37,7 @@ impl Planned {
 impl Session {
     /// How the first attempt at a statement gets its S.
     pub(super) fn first_start(&self, prepared: &Prepared, alone: bool) -> Start {
-        let start = if matches!(prepared.statement.kind, StatementKind::Sql(_)) { Start::Defer } else { Start::Ask };
+        let start = if matches!(prepared.kind_to_run(), StatementKind::Sql(_)) { Start::Defer } else { Start::Ask };
         let (may_be_stale, is_spread) = (self.settings.derived().max_staleness > 0, self.gateway.client.is_spread());
         if !alone || !(may_be_stale || is_spread) {
             return start;

@@ -38,12 +38,6 @@ impl LastCommit {
     pub(in crate::session) fn sample(&self, time: i64, pid: i32) -> CommitSample {
         const STEPS: usize = 48;
         let Committed { commit_id, path, trace } = &self.committed;
-        let (name, ranges) = match *path {
-            CommitPath::ReadOnly => ("read only", 0),
-            CommitPath::One => ("one range", 1),
-            CommitPath::Fast { participants } => ("one round", participants),
-            CommitPath::ThreePhase { participants, .. } => ("three-phase", participants),
-        };
         let step = |step: &Step| CommitStep {
             at: step.at,
             took: step.took,
@@ -54,9 +48,9 @@ impl LastCommit {
         CommitSample {
             time,
             commit_id: commit_id.map_or(0, |id| id.0),
-            path: name.to_owned(),
+            path: path.name().to_owned(),
             description: path.to_string(),
-            ranges: ranges as u64,
+            ranges: path.ranges() as u64,
             rounds: trace.rounds.into(),
             took: trace.took,
             pid,
@@ -198,7 +192,7 @@ fn summary(last: &LastCommit) -> String {
     }
 }
 
-fn milliseconds(time: Duration) -> String {
+pub(in crate::session) fn milliseconds(time: Duration) -> String {
     format!("{:.3} ms", time.as_secs_f64() * 1_000.0)
 }
 

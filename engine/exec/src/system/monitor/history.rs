@@ -1,9 +1,9 @@
 //! The rows of the system tables that show the recent history of the nodes.
 
 use super::{HIDDEN, may_see, milliseconds, number};
-use crate::cluster::Viewer;
+use crate::cluster::{RangeStatus, Viewer};
 use crate::eval::wall_to_pg;
-use crate::monitor::{CommitSample, Event, HeatBucket, MemoryPart, SERIES, Sample, ScrubStatus, SlowStatement};
+use crate::monitor::{CommitSample, Event, HeatBucket, MemoryPart, SERIES, Sample, ScrubStatus, SlowStatement, Work};
 use crate::system::{Rows, oid};
 use quorate_planner::catalog::TableId;
 use quorate_types::row::TableKey;
@@ -39,6 +39,23 @@ pub fn memory(rows: &mut Rows<'_>, all: Vec<(u64, Vec<MemoryPart>)>) {
             let share = ("share_bytes", share.map(number).into());
             rows.push([("node_id", number(node)), ("part", name.into()), ("bytes", number(bytes)), share]);
         }
+    }
+}
+
+pub fn work(rows: &mut Rows<'_>, all: Vec<(u64, Work)>) {
+    for (node, work) in all {
+        rows.push([
+            ("node_id", number(node)),
+            ("cpu_seconds", work.cpu_seconds.into()),
+            ("range_requests", number(work.range_requests)),
+            ("remote_requests", number(work.remote_requests)),
+            ("oracle_requests", number(work.oracle_requests)),
+            ("written_ranges", number(work.written_ranges)),
+            ("raft_entries", number(work.raft_entries)),
+            ("fsyncs", number(work.fsyncs)),
+            ("calls", number(work.calls[0])),
+            ("messages", number(work.messages[0])),
+        ]);
     }
 }
 
@@ -93,7 +110,16 @@ pub fn commit_steps(rows: &mut Rows<'_>, _node: Value, commit: CommitSample) {
     }
 }
 
-pub fn heat(rows: &mut Rows<'_>, node: Value, bucket: HeatBucket) {
+/// A bucket counts for the range that holds its first key now. The `ranges` are in the order of their keys.
+pub fn heat(rows: &mut Rows<'_>, (buckets, ranges): (Vec<(u64, HeatBucket)>, Vec<RangeStatus>)) {
+    for (node, bucket) in buckets {
+        let range = ranges.get(ranges.partition_point(|range| range.span.end <= bucket.first));
+        let range = range.filter(|range| range.id != 0 && range.span.contains(&bucket.first));
+        heat_bucket(rows, number(node), range.map(|range| number(range.id)).into(), &bucket);
+    }
+}
+
+fn heat_bucket(rows: &mut Rows<'_>, node: Value, range: Value, bucket: &HeatBucket) {
     let (view, viewer) = (&rows.env.facts.catalog, Viewer::of(&rows.env.facts));
     let bytes = |key: &[u8]| viewer.sees_values(key).then(|| Value::bytea(key)).into();
     let Some(table) = TableKey::parse(&bucket.first).and_then(|(table, ..)| view.table(TableId(table))) else { return };
@@ -108,6 +134,7 @@ pub fn heat(rows: &mut Rows<'_>, node: Value, bucket: HeatBucket) {
         ("writes", number(bucket.writes)),
         ("start_bytes", bytes(&bucket.first)),
         ("end_bytes", bytes(&bucket.last)),
+        ("range_id", range),
     ]);
 }
 

@@ -3,7 +3,7 @@
 //! ```text
 //!   sessions.rs   pg_stat_activity, pg_stat_ssl, pg_stat_replication, pg_locks
 //!   counters.rs   pg_stat_statements, pg_stat_database, pg_stat_user_tables, pg_stat_user_indexes
-//!   history.rs    quorate.events, slow_statements, recent_commits, commit_steps, heat, metrics, scrubs, memory
+//!   history.rs    quorate.events, slow_statements, recent_commits, commit_steps, heat, metrics, scrubs, memory, work
 //! ```
 //! Invariant: a role without `pg_read_all_stats` sees the texts of no other role's statements.
 
@@ -85,7 +85,17 @@ async fn of_quorate(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
             let all = ask(env, Question::Scrubs).await;
             filled(asked, env, all, history::scrubs)
         }
-        "heat" => listed(asked, env, Question::Heat, history::heat).await,
+        "work" => {
+            let all = ask(env, Question::Work).await;
+            filled(asked, env, all, history::work)
+        }
+        "heat" => {
+            let (cluster, every_key) = (env.facts.cluster.clone(), crate::cluster::every_key());
+            // The view needs no quorum, so without one it lacks only the ranges.
+            let ranges = if asked.wants("range_id") { cluster.ranges(&every_key).await.ok() } else { None };
+            let all = ask_all(env, Question::Heat).await;
+            filled(asked, env, (all, ranges.unwrap_or_default()), history::heat)
+        }
         "metrics" => listed(asked, env, Question::Samples, history::sample).await,
         _ => return None,
     })

@@ -5,7 +5,7 @@ pub(super) const TABLES: &[&str] = &[
      rows:int8 retries:int8 lock_wait_ms:float8 sqlstate:text queryid:int8 query:text commit_id:int8 trace:text",
     "events 12901 v node_id:int8 time:timestamptz kind:text message:text",
     "heat 12902 v node_id:int8 time:timestamptz relid:oid table_name:text start_key:text end_key:text reads:int8 \
-     writes:int8 start_bytes:bytea end_bytes:bytea",
+     writes:int8 start_bytes:bytea end_bytes:bytea range_id:int8",
     "metrics 12903 v node_id:int8 time:timestamptz statements:float8 errors:float8 retries:float8 commits:float8 \
      p50_ms:float8 p99_ms:float8 sessions:float8 cpu_cores:float8 memory_bytes:float8 store_bytes:float8 \
      disk_free_bytes:float8 fsync_p99_ms:float8 leaders:float8 elections:float8 replica_lag:float8 \
@@ -16,6 +16,8 @@ pub(super) const TABLES: &[&str] = &[
     "scrubs 12950 v node_id:int8 began:timestamptz checked_bytes:int8 left_bytes:int8 damaged_files:text[] \
      damaged_ranges:int8[]",
     "memory 12951 v node_id:int8 part:text bytes:int8 share_bytes:int8",
+    "work 12952 v node_id:int8 cpu_seconds:float8 range_requests:int8 remote_requests:int8 oracle_requests:int8 \
+     written_ranges:int8 raft_entries:int8 fsyncs:int8 calls:int8 messages:int8",
     "nodes 12800 v node_id:int8 address:text sql_address:text status:text ranges:int8 leases:int8 version:text \
      max_cluster_version:int4 standing:text size_mb:int8 locality:text",
     "ranges 12801 v range_id:int8 start_key:text end_key:text table_name:text lease_holder:int8 replicas:int8[] \

@@ -63,47 +63,72 @@ pub fn explain_run(
     measured: &[(&'static str, String)],
     is_false: &dyn Fn(&Expr) -> bool,
 ) -> Vec<String> {
-    let mut entries = plan.room.provide(|| entries(plan, options, is_false));
-    for (place, entry) in entries.iter_mut().enumerate() {
-        let origin = entry.origin.or((place == 0).then_some(actual::STATEMENT));
-        entry.actual = actuals.zip(origin).map(|(actuals, origin)| {
-            let actual = actuals.get(&origin).cloned().unwrap_or_default();
-            Actual { times: actual.times.filter(|_| !options.no_timing), ..actual }
-        });
+    let mut explanation = Explanation::new(plan, options, actuals, is_false);
+    explanation.totals.extend_from_slice(measured);
+    explanation.lines()
+}
+
+/// The output of EXPLAIN before it is written. A statement that commits has more to add after its plan has run.
+pub struct Explanation {
+    options: ExplainOptions,
+    entries: Vec<Entry>,
+    /// The figures below the plan, each with its name.
+    pub totals: Vec<(&'static str, String)>,
+}
+
+impl Explanation {
+    /// Collects the operators of a plan; see [`explain_run`].
+    pub fn new(
+        plan: &Plan,
+        options: ExplainOptions,
+        actuals: Option<&Actuals>,
+        is_false: &dyn Fn(&Expr) -> bool,
+    ) -> Explanation {
+        let mut entries = plan.room.provide(|| entries(plan, options, is_false));
+        for (place, entry) in entries.iter_mut().enumerate() {
+            let origin = entry.origin.or((place == 0).then_some(actual::STATEMENT));
+            entry.actual = actuals.zip(origin).map(|(actuals, origin)| {
+                let actual = actuals.get(&origin).cloned().unwrap_or_default();
+                Actual { times: actual.times.filter(|_| !options.no_timing), ..actual }
+            });
+        }
+        if let [first, input, ..] = entries.as_mut_slice() {
+            first.estimate = first.estimate.or(input.estimate.map(Estimate::without_output));
+        }
+        if options.format != ExplainFormat::Text {
+            // Subqueries that run before the plan are shown inside of it.
+            let own = entries.iter().skip(1).take_while(|entry| entry.depth > 0).count();
+            entries.iter_mut().skip(1 + own).for_each(|entry| entry.depth += 1);
+        }
+        let rules = plan.choices.rules.names();
+        let rules = (!rules.is_empty() && !options.no_costs).then(|| ("Rules", rules.join(", ")));
+        Explanation { options, entries, totals: Vec::from_iter(rules) }
     }
-    let rules = plan.choices.rules.names();
-    let rules = (!rules.is_empty() && !options.no_costs).then(|| ("Rules", rules.join(", ")));
-    let measured: Vec<(&'static str, String)> = rules.into_iter().chain(measured.iter().cloned()).collect();
-    let measured = measured.as_slice();
-    if let [first, input, ..] = entries.as_mut_slice() {
-        first.estimate = first.estimate.or(input.estimate.map(Estimate::without_output));
+
+    /// The lines of the text, or the one document of another format.
+    pub fn lines(&self) -> Vec<String> {
+        if self.options.format != ExplainFormat::Text {
+            return vec![structured::write(self.options.format, &self.entries, &self.totals)];
+        }
+        let mut lines = Vec::new();
+        for entry in &self.entries {
+            let indent = match entry.depth {
+                0 => String::new(),
+                depth => format!("{}->  ", " ".repeat(INDENT * (depth - 1) + 2)),
+            };
+            let rows = entry.estimate.and_then(Estimate::headline).unwrap_or_default();
+            let actual = entry.actual.as_ref().map(|actual| format!(" {}", actual.headline())).unwrap_or_default();
+            lines.push(format!("{indent}{}{rows}{actual}", entry.name));
+            let indent = " ".repeat(INDENT * entry.depth + 2);
+            lines.extend(entry.facts.iter().map(|(name, texts)| format!("{indent}{name}: {}", texts.join(", "))));
+            lines.extend(entry.actual.iter().flat_map(Actual::lines).map(|line| format!("{indent}{line}")));
+        }
+        for figures in self.totals.chunk_by(|one, next| one.0 == next.0) {
+            let values: Vec<&str> = figures.iter().map(|(_, value)| value.as_str()).collect();
+            lines.push(format!("{}: {}", figures[0].0, values.join(", ")));
+        }
+        lines
     }
-    if options.format != ExplainFormat::Text {
-        // Subqueries that run before the plan are shown inside of it.
-        let own = entries.iter().skip(1).take_while(|entry| entry.depth > 0).count();
-        entries.iter_mut().skip(1 + own).for_each(|entry| entry.depth += 1);
-        return vec![structured::write(options.format, &entries, measured)];
-    }
-    let mut lines = Vec::new();
-    for entry in &entries {
-        let indent = match entry.depth {
-            0 => String::new(),
-            depth => format!("{}->  ", " ".repeat(INDENT * (depth - 1) + 2)),
-        };
-        let rows = entry.estimate.and_then(Estimate::headline).unwrap_or_default();
-        let actual = entry.actual.as_ref().map(|actual| format!(" {}", actual.headline())).unwrap_or_default();
-        lines.push(format!("{indent}{}{rows}{actual}", entry.name));
-        let indent = if entry.depth == 0 { 2 } else { INDENT * entry.depth + 2 };
-        lines.extend(
-            entry.facts.iter().map(|(name, texts)| format!("{}{name}: {}", " ".repeat(indent), texts.join(", "))),
-        );
-        lines.extend(entry.actual.iter().flat_map(Actual::lines).map(|line| format!("{}{line}", " ".repeat(indent))));
-    }
-    for figures in measured.chunk_by(|one, next| one.0 == next.0) {
-        let values: Vec<&str> = figures.iter().map(|(_, value)| value.as_str()).collect();
-        lines.push(format!("{}: {}", figures[0].0, values.join(", ")));
-    }
-    lines
 }
 
 fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> bool) -> Vec<Entry> {

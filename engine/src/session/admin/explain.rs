@@ -1,0 +1,149 @@
+//! EXPLAIN. With ANALYZE the statement runs, and one that stands alone commits before its totals are written.
+//!
+//! ```text
+//!   Rows: 1
+//!   Requests to Ranges: 1
+//!   Requests to Other Nodes: 1
+//!   Requests to the Oracle: 0
+//!   Commit Path: one range
+//!   ...
+//!   Execution Time: 0.412 ms
+//! ```
+//! The time stays last, where tools for PostgreSQL look for it.
+
+use crate::error::Error;
+use crate::session::statement::execution::Attempted;
+use crate::session::transaction::commit_trace::milliseconds;
+use crate::session::{Row, Session};
+use crate::sql::types::Value;
+use quorate_exec::{Outcome, Program, Run};
+use quorate_planner::catalog::quote_ident;
+use quorate_planner::parser::ExplainOptions;
+use quorate_planner::plan::actual::{self, Actual, Actuals};
+use quorate_planner::plan::explain::{Explanation, SETTINGS};
+use quorate_planner::plan::{Expr, Plan, PlanBody};
+use quorate_planner::statistics::{Evaluate, Source};
+use quorate_txn::trace::oracle_requests;
+use quorate_txn::{CommitPath, Committed};
+use std::sync::Arc;
+
+/// An EXPLAIN whose rows are not written yet.
+pub(in crate::session) struct Explained {
+    explanation: Explanation,
+    options: ExplainOptions,
+    /// The totals of a statement that has run: its rows and time, and the requests of all its operators.
+    whole: Option<Actual>,
+}
+
+impl Session {
+    /// The tables whose size the plan has guessed, if there are any. The guess is large on purpose, so that indexes are used.
+    fn without_statistics(&self, plan: &Plan) -> Option<String> {
+        let tables = plan.choices.tables.iter().map(|(table, _)| table);
+        let guessed = tables.filter(|table| self.gateway.statistics.known(table).statistics.is_none());
+        let names: Vec<String> = guessed.map(|table| quote_ident(&table.name)).collect();
+        (!names.is_empty()).then(|| format!("{} (rows are guesses until ANALYZE)", names.join(", ")))
+    }
+
+    /// The settings that shape plans and do not have their built-in values, each as `name = 'value'`.
+    fn planner_settings(&self) -> impl Iterator<Item = String> {
+        let counts = |name: &str| {
+            name.starts_with("enable_") || ["optimizer_rules_off", "search_path", "work_mem"].contains(&name)
+        };
+        let changed = self.settings.all().filter(move |(it, value)| counts(it.name) && *value != it.default);
+        changed.map(|(it, value)| format!("{} = '{value}'", it.name))
+    }
+
+    /// EXPLAIN; with ANALYZE, after running the statement.
+    pub(in crate::session) async fn explain(
+        &mut self,
+        plan: &Arc<Plan>,
+        options: ExplainOptions,
+        params: &[Value],
+    ) -> Result<Attempted, Error> {
+        let guessed = self.without_statistics(plan).filter(|_| !options.no_costs);
+        let mut remarks = Vec::from_iter(guessed.map(|tables| ("No Statistics", tables)));
+        if options.settings {
+            remarks.extend(self.planner_settings().map(|setting| (SETTINGS, setting)));
+        }
+        let actuals = if options.analyze { Some(self.profile(plan, params).await?) } else { None };
+        let evaluator = self.evaluator(params)?;
+        let is_false = |gate: &Expr| Evaluate::value(&evaluator, gate).is_some_and(|value| !value.is_true());
+        let mut explanation =
+            quorate_types::meter::run(|| Ok(Explanation::new(plan, options, actuals.as_ref(), &is_false)))?;
+        explanation.totals.append(&mut remarks);
+        Ok(Attempted::Explained(Box::new(Explained { explanation, options, whole: actuals.as_ref().map(whole) })))
+    }
+
+    /// Runs a plan to its end, and returns the figures of its operators.
+    async fn profile(&mut self, plan: &Arc<Plan>, params: &[Value]) -> Result<Actuals, Error> {
+        if matches!(plan.body, PlanBody::Ddl(_)) {
+            let message = "EXPLAIN ANALYZE of a definition is not supported";
+            return Err(Error::unsupported(message, "Explain the query alone."));
+        }
+        let begin = self.gateway.runtime.now();
+        let program = Arc::new(Program::new(plan.clone())?);
+        if self.is_read_only() {
+            program.refuse_writes()?;
+        }
+        let mut run = Run::new(program, self.env(params.to_vec())?);
+        run.env_mut().begin_profile();
+        let mut returned = 0;
+        while let Outcome::Rows(rows) = self.pull(&mut run).await? {
+            returned += rows.len() as u64;
+            if !matches!(plan.body, PlanBody::Query(_)) {
+                break;
+            }
+        }
+        let time = self.gateway.runtime.now().saturating_duration_since(begin);
+        let mut actuals = run.env_mut().end_profile();
+        let statement = actuals.entry(actual::STATEMENT).or_default();
+        (statement.rows, statement.times) = (run.count().max(returned), Some((time, time)));
+        Ok(actuals)
+    }
+
+    /// The rows of an EXPLAIN, which `has_committed` if it stands alone.
+    pub(in crate::session) fn explain_rows(&self, explained: Box<Explained>, has_committed: bool) -> Vec<Row> {
+        let Explained { mut explanation, options, whole } = *explained;
+        if let Some(whole) = whole.filter(|_| !options.no_summary) {
+            let committed = self.last_commit.as_ref().map(|last| &last.committed);
+            let wrote = committed.filter(|committed| has_committed && committed.path != CommitPath::ReadOnly);
+            explanation.totals.extend(summary(&whole, wrote));
+        }
+        let mut lines = explanation.lines();
+        match (options.analyze && options.txn, has_committed) {
+            (true, true) => lines.extend(self.explain_commit()),
+            (true, false) => lines.push("Commit: with the transaction; ask SHOW COMMIT TRACE after it".to_owned()),
+            (false, _) => {}
+        }
+        let value = |line: String| if options.is_json() { Value::Json(line.into()) } else { Value::Text(line.into()) };
+        lines.into_iter().map(|line| vec![value(line)]).collect()
+    }
+}
+
+fn whole(actuals: &Actuals) -> Actual {
+    Actual {
+        requests: actuals.values().map(|actual| actual.requests).sum(),
+        remote_requests: actuals.values().map(|actual| actual.remote_requests).sum(),
+        ..actuals.get(&actual::STATEMENT).cloned().unwrap_or_default()
+    }
+}
+
+fn summary(whole: &Actual, wrote: Option<&Committed>) -> Vec<(&'static str, String)> {
+    let mut totals = vec![
+        ("Rows", whole.rows.to_string()),
+        ("Requests to Ranges", whole.requests.to_string()),
+        ("Requests to Other Nodes", whole.remote_requests.to_string()),
+        ("Requests to the Oracle", oracle_requests().to_string()),
+    ];
+    if let Some(Committed { path, trace, .. }) = wrote {
+        totals.extend([
+            ("Commit Path", path.name().to_owned()),
+            ("Ranges Written", path.ranges().to_string()),
+            ("Commit Rounds", trace.rounds.to_string()),
+            ("Commit Messages", trace.messages.to_string()),
+            ("Commit Time", milliseconds(trace.took)),
+        ]);
+    }
+    totals.push(("Execution Time", milliseconds(whole.times.unwrap_or_default().1)));
+    totals
+}
