@@ -88,6 +88,22 @@ test("every page answers, fits a phone, and shows a table named <script> as text
   await root.setViewportSize({ width: 1280, height: 800 });
 });
 
+test("the nodes show their load, and the hottest range is that of the busy table", async () => {
+  const reads = Array.from({ length: 1000 }, (_, at) => `SELECT * FROM "${HOSTILE}" WHERE id = '${HOSTILE}${at}';`);
+  execFileSync("psql", ["-Xq", nodes[1].url], { input: reads.join("\n") });
+  /** @param {string} page @param {string} title @returns {Promise<string[]>} the rows of a card */
+  const rows = async (page, title) => {
+    await read(root, page);
+    const heading = root.getByRole("heading", { name: title, exact: true });
+    return root.locator(".card", { has: heading }).locator("tbody tr").allInnerTexts();
+  };
+  const range = sql(0, "SELECT range_id FROM quorate.ranges WHERE start_key LIKE '%_pkey/<script>%'");
+  const hottest = await until("a hot range", async () => (await rows("ranges", "Hottest ranges"))[0]);
+  assert.deepEqual(hottest.split(/\s+/).slice(0, 2), [`r${range}`, HOSTILE]);
+  assert.match(hottest, /node [123]/);
+  await until("the load of all nodes", async () => (await rows("nodes", "Load")).filter((row) => row.includes("×")).length === 3);
+});
+
 test("heat leads to statements, those to a plan, and a commit to its rows", async () => {
   await read(root, "heat");
   await root.locator(".map").click();
@@ -134,6 +150,7 @@ test("a role without rights sees no more than in SQL, and stops nothing", async 
     assert.doesNotMatch(text, /pg_sleep|insert into|_pkey/, name);
     if (["ranges", "heat", "commits", "charts", "settings"].includes(name)) assert.match(text, /may not see this/, name);
   }
+  assert.match(await read(ann, "nodes"), /Sick nodes and cut links\s+SQL\s+Your role may not see this/i);
   await read(ann, "sessions");
   await ann.getByRole("button", { name: "End" }).first().click();
   assert.match(await ann.getByRole("alert").innerText(), /must be a superuser/);

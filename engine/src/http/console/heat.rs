@@ -9,7 +9,9 @@ use maud::{Markup, html};
 use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
 
-const HEAT: &str = "SELECT * FROM quorate.heat WHERE time > now() - interval '15 minutes'";
+const HEAT: &str = "SELECT time, relid, table_name, start_key, reads, writes, start_bytes, end_bytes
+FROM quorate.heat
+WHERE time > now() - interval '15 minutes'";
 /// The number of tables drawn, the busiest first.
 const TABLES: usize = 12;
 /// The most columns and rows of a map.

@@ -5,7 +5,8 @@
 //!         └► no quorum: this node's local knowledge (overview.rs)
 //! ```
 //! `overview`, `nodes`, `sessions`, `statements`, `plan`, `ranges`, `heat`, `commits`, `metrics` and `lists` are the pages.
-//! `action.rs` runs their buttons, `demo.rs` has those of `quorate demo`, `events.rs` sums events up.
+//! `action.rs` runs their buttons, `demo.rs` has those of `quorate demo`, `events.rs` sums events up, `load.rs` the load
+//! of nodes and ranges.
 //! `console.js` loads a page again every two seconds.
 //!
 //! Invariant: names, keys and statements reach a page only through templates, which escape them.
@@ -18,6 +19,7 @@ mod events;
 mod frame;
 mod heat;
 mod lists;
+mod load;
 mod metrics;
 mod nodes;
 mod overview;

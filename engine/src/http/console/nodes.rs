@@ -2,6 +2,7 @@
 
 use super::action::offer;
 use super::chart::Unit;
+use super::load;
 use super::parts::{amount, badge, card, table};
 use super::query::{Page, Row};
 use maud::{Markup, html};
@@ -35,6 +36,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let ailments = page.query(AILMENTS, &[]).await;
     let latest = page.query(LATEST, &[]).await;
     let memory = page.query(MEMORY, &[]).await;
+    let load = load::by_node(page).await;
     let part = |row: Row<'_>| {
         html! {
             td { b { (row.text("node_id")) } }
@@ -63,10 +65,11 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let headings = ["Node", "Status", "For clients", "For nodes", "Locality", "Release", ">Replicas", ">Leads", ""];
     let resources: Vec<&str> = ["Node"].into_iter().chain(MEASURED.map(|(heading, ..)| heading)).collect();
     html! {
-        @if ailments.first().is_some() {
+        @if ailments.first().is_some() || ailments.error().is_some() {
             (card("Sick nodes and cut links", &ailments, "", html! { @for row in ailments.rows() { p { (badge("warn", "degraded")) " " (row.text("message")) } } }))
         }
         (card("Members", &nodes, "No node is known.", table(&headings, nodes.rows(), &member)))
+        (load)
         (card("Resources", &latest, "Nodes measure themselves every five seconds. The first figures are on their way.", table(&resources, latest.rows(), &measured)))
         (card("Memory", &memory, "No node has answered.", table(&["Node", "Part", ">Uses", ">May use", ""], memory.rows(), &part)))
     }

@@ -70,6 +70,7 @@ fn verdict(nodes: &Query, ranges: &Query, damaged: &Query, ailments: &Query, fac
     });
     let damaged = damaged.rows().map(|row| row.int("node_id").unsigned_abs()).collect();
     let health = Health { damaged, ..Health::of(&members, placed, usize::try_from(factor).unwrap_or(3)) };
+    let unknown = ailments.error().map(|error| format!(" Sick nodes would not be shown: {}.", error.message()));
     let ailments: Vec<String> = ailments.rows().map(|row| row.text("message")).collect();
     let state = if health.is_healthy() && ailments.is_empty() {
         "ok"
@@ -78,7 +79,7 @@ fn verdict(nodes: &Query, ranges: &Query, damaged: &Query, ailments: &Query, fac
     } else {
         "bad"
     };
-    (state, health.sentence_with(&ailments))
+    (state, health.sentence_with(&ailments) + &unknown.unwrap_or_default())
 }
 
 /// The first sentence stands out.

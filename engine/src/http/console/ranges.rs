@@ -3,7 +3,7 @@
 use super::chart::{Unit, grouped};
 use super::parts::{amount, card, link, table, tabs};
 use super::query::{Page, Query, Row};
-use super::{Kind, nodes};
+use super::{Kind, load, nodes};
 use maud::{Markup, html};
 use quorate_sort::IndirectSort;
 
@@ -72,6 +72,7 @@ pub(super) fn grid(nodes: &Query, ranges: &Query) -> Markup {
 pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let nodes = page.query(nodes::NODES, &[]).await;
     let ranges = page.query(RANGES, &[]).await;
+    let hottest = load::hottest_ranges(page).await;
     let (members, show) = (members(&nodes), page.fields.get("show"));
     let is_troubled = |range: &Row<'_>| {
         range.value("lease_holder").is_null() || members.iter().any(|member| Part::of(*range, *member) == Part::Down)
@@ -109,7 +110,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     };
     html! {
         (card("Ranges by node", &ranges, "No range is known.", grid(&nodes, &ranges)))
-        @if ranges.error().is_none() { (card(&format!("{} ranges", grouped(ranges.rows().len() as f64)), &ranges, "No range is known.", list)) }
+        @if ranges.error().is_none() { (hottest) (card(&format!("{} ranges", grouped(ranges.rows().len() as f64)), &ranges, "No range is known.", list)) }
     }
 }
 

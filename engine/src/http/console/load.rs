@@ -1,0 +1,66 @@
+//! The load of the last half minute: each node's beside that of the others, and the ranges that get most of it.
+
+use super::chart::Unit;
+use super::parts::{amount, bar, card, table};
+use super::query::{Page, Query, Row};
+use maud::{Markup, html};
+
+const BY_NODE: &str = "SELECT node_id, cpu_cores, cpu_cores / nullif(avg(cpu_cores) OVER (), 0) AS of_mean, statements,
+    coalesce(reads, 0) AS reads, coalesce(writes, 0) AS writes
+FROM (SELECT node_id, avg(cpu_cores) AS cpu_cores, avg(statements) AS statements
+    FROM quorate.metrics WHERE time > now() - interval '30 seconds' GROUP BY node_id) AS used
+LEFT JOIN (SELECT node_id, sum(reads)::float8 / 30 AS reads, sum(writes)::float8 / 30 AS writes
+    FROM quorate.heat WHERE time > now() - interval '30 seconds' GROUP BY node_id) AS led USING (node_id)
+ORDER BY node_id";
+
+const HOTTEST: &str = "SELECT range_id, tables, start_key, lease_holder, reads, writes, reads + writes AS requests
+FROM (SELECT range_id, string_agg(DISTINCT table_name, ', ') AS tables,
+        sum(reads)::float8 / 30 AS reads, sum(writes)::float8 / 30 AS writes
+    FROM quorate.heat WHERE time > now() - interval '30 seconds' GROUP BY range_id) AS heat
+JOIN quorate.ranges USING (range_id)
+ORDER BY requests DESC, range_id
+LIMIT 10";
+
+/// The card of each node's load.
+pub(super) async fn by_node(page: &mut Page<'_>) -> Markup {
+    let nodes = page.query(BY_NODE, &[]).await;
+    let node = |row: Row<'_>| {
+        html! {
+            td { b { (row.text("node_id")) } }
+            (amount(row.number("statements"), Unit::Count))
+            (amount(row.number("reads"), Unit::Count))
+            (amount(row.number("writes"), Unit::Count))
+            (amount(row.number("cpu_cores"), Unit::Count))
+            td.n { @if let Some(factor) = row.number("of_mean") { (format!("{factor:.2} ×")) } }
+            (beside_greatest(&nodes, row, "cpu_cores"))
+        }
+    };
+    let headings =
+        ["Node", ">Statements/s", ">Reads/s as leader", ">Writes/s as leader", ">CPU cores", ">Of the mean", ""];
+    card("Load", &nodes, "The first figures are on their way.", table(&headings, nodes.rows(), &node))
+}
+
+/// The card of the ranges with the most requests.
+pub(super) async fn hottest_ranges(page: &mut Page<'_>) -> Markup {
+    let ranges = page.query(HOTTEST, &[]).await;
+    let range = |row: Row<'_>| {
+        html! {
+            td { b { "r" (row.text("range_id")) } }
+            td.wide { span.text { (row.text("tables")) } }
+            td.wide { code.text { (row.text("start_key")) } }
+            td { @if !row.value("lease_holder").is_null() { "node " (row.text("lease_holder")) } }
+            (amount(row.number("reads"), Unit::Count))
+            (amount(row.number("writes"), Unit::Count))
+            (beside_greatest(&ranges, row, "requests"))
+        }
+    };
+    let headings = ["Range", "Busy tables", "First key", "Leader", ">Reads/s", ">Writes/s", ""];
+    let if_empty = "No range has been busy in the last half minute. Leaders note one request in 64.";
+    card("Hottest ranges", &ranges, if_empty, table(&headings, ranges.rows(), &range))
+}
+
+/// A cell with a bar, which is full for the greatest value of its column.
+fn beside_greatest(query: &Query, row: Row<'_>, column: &str) -> Markup {
+    let greatest = query.rows().filter_map(|row| row.number(column)).fold(f64::MIN_POSITIVE, f64::max);
+    html! { td { (bar(row.number(column).unwrap_or_default() / greatest)) } }
+}
