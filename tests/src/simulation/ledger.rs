@@ -7,6 +7,20 @@
 //! ```
 //! Each node has one processor. A busy node takes its messages late and several at a time, so it batches as a real one does.
 //!
+//! The prices are a least-squares fit to nine real nodes of an optimized build on two shared cores, without pauses and less their idle
+//! cost: each node's CPU time against its metrics, under reads, updates and new orders in seven layouts. A request from another node
+//! always brings two messages, so its price was fixed at that of a read in a profile. An fsync stands for a whole turn of the Raft
+//! loop and the applier.
+//!
+//! | the ledger over the real CPU time | reads | updates | new orders, plain | partitioned |
+//! |---|---|---|---|---|
+//! | of all nodes | 0.85 to 1.05 | 0.75 to 1.0 | 0.9 | 0.93 to 0.99 |
+//! | of the busiest node | 0.94 to 1.42 | 1.03 to 1.07 | 1.0 | 1.25 to 1.52 |
+//!
+//! A single node is off by 14 % in the median. A node that serves many others is charged too much, since real messages share datagrams.
+//! Nodes that share cores lose their caches: a node alone answers a read in a third of a statement's price. So compare capacities
+//! with each other, not with a machine's.
+//!
 //! Invariant: a node without an account waits for nothing, so the ledger changes no other run.
 
 use parking_lot::Mutex;
@@ -35,15 +49,14 @@ pub(super) enum Unit {
 impl Unit {
     pub(super) const ALL: [Unit; 5] = [Unit::Statement, Unit::Request, Unit::Message, Unit::Entry, Unit::Fsync];
 
-    /// The CPU time of a unit. The prices are estimates that divide the cost of a point read, here and through another node, and that
-    /// of an update.
+    /// The CPU time of a unit; see the head of this file.
     fn price(self) -> Duration {
         Duration::from_micros(match self {
-            Unit::Statement => 35,
-            Unit::Request => 12,
-            Unit::Message => 17,
-            Unit::Entry => 100,
-            Unit::Fsync => 50,
+            Unit::Statement => 130,
+            Unit::Request => 10,
+            Unit::Message => 10,
+            Unit::Entry => 20,
+            Unit::Fsync => 500,
         })
     }
 }
