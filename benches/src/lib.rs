@@ -1,4 +1,5 @@
-//! Workloads that load, run and check a database: TPC-C, a small bank, and the round trips of typical statements.
+//! Workloads that load, run and check a database: TPC-C, a small bank, the round trips of typical statements, and the capacity
+//! of a cluster.
 //!
 //! ```text
 //!   tpcc ──► target ──► Embedded (quorate::Database in this process)
@@ -15,5 +16,6 @@
 
 pub mod bank;
 pub mod distance;
+pub mod scale;
 pub mod target;
 pub mod tpcc;

@@ -110,6 +110,11 @@ pub trait Target: Send + Sync {
         Err(TargetError::new("0A000", "this target has only one database"))
     }
 
+    /// The number of nodes over which connections are spread, if it is known.
+    fn nodes(&self) -> Option<usize> {
+        None
+    }
+
     /// One line for reports.
     fn describe(&self) -> String;
 }

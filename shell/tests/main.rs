@@ -13,6 +13,7 @@ mod migrate;
 mod operating;
 #[cfg(target_os = "linux")]
 mod prompt;
+mod scale;
 mod server;
 mod sql;
 mod support;

@@ -37,6 +37,10 @@ impl Target for Embedded {
         Ok(Box::new(InProcess { session, prepared: Vec::new(), token: LastToken::default() }))
     }
 
+    fn nodes(&self) -> Option<usize> {
+        Some(self.gateways.len())
+    }
+
     fn describe(&self) -> String {
         self.description.clone()
     }

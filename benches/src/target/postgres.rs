@@ -40,12 +40,30 @@ pub struct Postgres {
     pub protocol: Protocol,
 }
 
+impl Postgres {
+    /// Connects to `database`, or else to that of the URL.
+    async fn open(&self, index: usize, database: Option<&str>) -> Result<Box<dyn Connection>, TargetError> {
+        let mut config: tokio_postgres::Config = self.urls[index % self.urls.len()].parse().map_err(error)?;
+        if let Some(database) = database {
+            config.dbname(database);
+        }
+        let (client, connection) = config.connect(NoTls).await.map_err(error)?;
+        Ok(Wire::start(client, connection, self.protocol))
+    }
+}
+
 #[async_trait::async_trait]
 impl Target for Postgres {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
-        let url = &self.urls[index % self.urls.len()];
-        let (client, connection) = tokio_postgres::connect(url, NoTls).await.map_err(error)?;
-        Ok(Wire::start(client, connection, self.protocol))
+        self.open(index, None).await
+    }
+
+    async fn connect_to(&self, index: usize, database: &str) -> Result<Box<dyn Connection>, TargetError> {
+        self.open(index, Some(database)).await
+    }
+
+    fn nodes(&self) -> Option<usize> {
+        Some(self.urls.len())
     }
 
     fn describe(&self) -> String {
@@ -81,17 +99,32 @@ pub struct Secured {
     pub dial: Box<dyn Dial>,
 }
 
-#[async_trait::async_trait]
-impl Target for Secured {
-    async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
+impl Secured {
+    /// Connects to the `other` database, or else to that of the login.
+    async fn open(&self, index: usize, other: Option<&str>) -> Result<Box<dyn Connection>, TargetError> {
         let Dialled { stream, user, database, password } = self.dial.dial(index).await?;
         let mut config = tokio_postgres::Config::new();
-        config.user(user).dbname(database).ssl_mode(tokio_postgres::config::SslMode::Disable);
+        config.user(user).dbname(other.unwrap_or(&database)).ssl_mode(tokio_postgres::config::SslMode::Disable);
         if let Some(password) = password {
             config.password(password);
         }
         let (client, connection) = config.connect_raw(stream, NoTls).await.map_err(error)?;
         Ok(Wire::start(client, connection, self.servers.protocol))
+    }
+}
+
+#[async_trait::async_trait]
+impl Target for Secured {
+    async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
+        self.open(index, None).await
+    }
+
+    async fn connect_to(&self, index: usize, database: &str) -> Result<Box<dyn Connection>, TargetError> {
+        self.open(index, Some(database)).await
+    }
+
+    fn nodes(&self) -> Option<usize> {
+        self.servers.nodes()
     }
 
     fn describe(&self) -> String {

@@ -1,7 +1,7 @@
 //! The initial database (clause 4.3.3): multi-row inserts, warehouses in parallel.
 
 use super::random::{Constants, Random, last_name};
-use super::{Options, schema};
+use super::{Layout, Options, schema};
 use crate::target::{Connection, Target, TargetError};
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -9,15 +9,35 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Bytes of SQL text per insert statement.
 const STATEMENT_BYTES: usize = 192 << 10;
-/// Rows of one warehouse over all tables but `item`.
-const WAREHOUSE_ROWS: u64 = 1 + 100_000 + 10 * (1 + 3_000 + 3_000 + 3_000 + 900 + 30_000);
-const ITEM_ROWS: u64 = 100_000;
+
+/// The numbers of rows that the specification fixes. With others, only new orders can run.
+#[derive(Debug, Clone, Copy)]
+pub struct Size {
+    pub items: i64,
+    /// The customers of a district, each of which has one order.
+    pub customers: i64,
+}
+
+impl Size {
+    pub const SPECIFIED: Size = Size { items: 100_000, customers: 3_000 };
+
+    /// The orders of a district that have been delivered.
+    fn delivered(self) -> i64 {
+        self.customers * 7 / 10
+    }
+
+    /// The rows of all tables, with ten lines for each order.
+    fn rows(self, warehouses: i64) -> i64 {
+        let district = 1 + 13 * self.customers + (self.customers - self.delivered());
+        self.items + warehouses * (1 + self.items + 10 * district)
+    }
+}
 
 /// Rows loaded so far, for progress displays.
 #[derive(Debug, Default)]
 pub struct Progress {
-    done: AtomicU64,
-    total: AtomicU64,
+    pub(crate) done: AtomicU64,
+    pub(crate) total: AtomicU64,
 }
 
 impl Progress {
@@ -29,9 +49,29 @@ impl Progress {
 
 /// Makes the tables and fills them; `options.load_threads` connections at once.
 pub async fn load(target: Arc<dyn Target>, options: &Options, progress: Arc<Progress>) -> Result<(), TargetError> {
-    progress.total.store(ITEM_ROWS + WAREHOUSE_ROWS * options.warehouses as u64, Ordering::Relaxed);
+    load_as(target, options, Layout::Plain, progress).await
+}
+
+/// Like [`load`], in either layout.
+pub async fn load_as(
+    target: Arc<dyn Target>,
+    options: &Options,
+    layout: Layout,
+    progress: Arc<Progress>,
+) -> Result<(), TargetError> {
+    load_sized(target, options, layout, Size::SPECIFIED, progress).await
+}
+
+pub async fn load_sized(
+    target: Arc<dyn Target>,
+    options: &Options,
+    layout: Layout,
+    size: Size,
+    progress: Arc<Progress>,
+) -> Result<(), TargetError> {
+    progress.total.store(size.rows(options.warehouses) as u64, Ordering::Relaxed);
     let mut first = target.connect(0).await?;
-    schema::create(first.as_mut()).await?;
+    schema::create(first.as_mut(), layout, options.warehouses).await?;
     let constants = Constants::load(options.seed);
     let jobs = Arc::new(parts(options.warehouses));
     let next = Arc::new(AtomicU64::new(0));
@@ -43,9 +83,8 @@ pub async fn load(target: Arc<dyn Target>, options: &Options, progress: Arc<Prog
             let mut connection = target.connect(worker).await?;
             while let Some(part) = jobs.get(next.fetch_add(1, Ordering::Relaxed) as usize) {
                 let random = Random::new(seed ^ part.seed(), constants);
-                Loader { connection: connection.as_mut(), random, progress: &progress, text: String::new(), rows: 0 }
-                    .part(*part)
-                    .await?;
+                let (connection, text) = (connection.as_mut(), String::new());
+                Loader { connection, random, size, progress: &progress, text, rows: 0 }.part(*part).await?;
             }
             Ok::<(), TargetError>(())
         });
@@ -96,6 +135,7 @@ fn parts(warehouses: i64) -> Vec<Part> {
 struct Loader<'a> {
     connection: &'a mut dyn Connection,
     random: Random,
+    size: Size,
     progress: &'a Progress,
     text: String,
     rows: u64,
@@ -141,7 +181,7 @@ impl Loader<'_> {
     }
 
     async fn items(&mut self) -> Result<(), TargetError> {
-        for i in 1..=100_000 {
+        for i in 1..=self.size.items {
             let (image, name) = (self.random.uniform(1, 10_000), self.random.text(14, 24));
             let (price, data) = (self.random.uniform(100, 10_000), self.random.data());
             let (whole, cents) = (price / 100, price % 100);
@@ -166,14 +206,15 @@ impl Loader<'_> {
         for d in 1..=10 {
             let (name, address) = (self.random.text(6, 10), self.address());
             let tax = self.random.uniform(0, 2000);
-            self.add("district", format_args!("({d},{w},'{name}',{address},0.{tax:04},30000.00,3001)"));
+            let next = self.size.customers + 1;
+            self.add("district", format_args!("({d},{w},'{name}',{address},0.{tax:04},30000.00,{next})"));
             self.send().await?;
         }
         self.flush().await
     }
 
     async fn stock(&mut self, w: i64) -> Result<(), TargetError> {
-        for i in 1..=100_000 {
+        for i in 1..=self.size.items {
             let quantity = self.random.uniform(10, 100);
             let mut districts = String::with_capacity(280);
             for _ in 0..10 {
@@ -187,7 +228,7 @@ impl Loader<'_> {
     }
 
     async fn customers(&mut self, w: i64, d: i64) -> Result<(), TargetError> {
-        for c in 1..=3000 {
+        for c in 1..=self.size.customers {
             // The first thousand customers carry every last name once (clause 4.3.3.1).
             let last = if c <= 1000 { last_name(c - 1) } else { self.random.last_name() };
             let (first, address) = (self.random.text(8, 16), self.address());
@@ -204,7 +245,7 @@ impl Loader<'_> {
             self.send().await?;
         }
         self.flush().await?;
-        for c in 1..=3000 {
+        for c in 1..=self.size.customers {
             let data = self.random.text(12, 24);
             self.add("history", format_args!("({c},{d},{w},{d},{w},now(),10.00,'{data}')"));
             self.send().await?;
@@ -213,17 +254,18 @@ impl Loader<'_> {
     }
 
     async fn orders(&mut self, w: i64, d: i64) -> Result<(), TargetError> {
-        let mut customers: Vec<i64> = (1..=3000).collect();
+        let (orders, delivered) = (self.size.customers, self.size.delivered());
+        let mut customers: Vec<i64> = (1..=orders).collect();
         self.random.shuffle(&mut customers);
-        let counts: Vec<i64> = (0..3000).map(|_| self.random.uniform(5, 15)).collect();
+        let counts: Vec<i64> = (0..orders).map(|_| self.random.uniform(5, 15)).collect();
         for (at, (c, lines)) in customers.iter().zip(&counts).enumerate() {
             let o = at as i64 + 1;
-            let carrier = if o < 2101 { self.random.uniform(1, 10).to_string() } else { "NULL".to_owned() };
+            let carrier = if o <= delivered { self.random.uniform(1, 10).to_string() } else { "NULL".to_owned() };
             self.add("orders", format_args!("({o},{d},{w},{c},now(),{carrier},{lines},1)"));
             self.send().await?;
         }
         self.flush().await?;
-        for o in 2101..=3000 {
+        for o in delivered + 1..=orders {
             self.add("new_order", format_args!("({o},{d},{w})"));
             self.send().await?;
         }
@@ -231,8 +273,9 @@ impl Loader<'_> {
         for (at, lines) in counts.iter().enumerate() {
             let o = at as i64 + 1;
             for number in 1..=*lines {
-                let (item, info) = (self.random.uniform(1, 100_000), self.random.text(24, 24));
-                let (when, cents) = if o < 2101 { ("now()", 0) } else { ("NULL", self.random.uniform(1, 999_999)) };
+                let (item, info) = (self.random.uniform(1, self.size.items), self.random.text(24, 24));
+                let (when, cents) =
+                    if o <= delivered { ("now()", 0) } else { ("NULL", self.random.uniform(1, 999_999)) };
                 let (whole, cents) = (cents / 100, cents % 100);
                 self.add(
                     "order_line",

@@ -12,18 +12,19 @@
 mod check;
 mod load;
 mod procedures;
-mod random;
+pub(crate) mod random;
 mod report;
 mod run;
 mod schema;
 mod statements;
-mod transactions;
+pub(crate) mod transactions;
 
 pub use check::{Condition, Counted, check};
-pub use load::{Progress, analyze, load};
+pub use load::{Progress, analyze, load, load_as};
+pub(crate) use load::{Size, load_sized};
 pub use report::{Report, TypeReport};
 pub use run::{Live, LiveType, Results, run, run_procedures};
-pub use schema::TABLES;
+pub use schema::{Layout, TABLES};
 pub use transactions::Kind;
 
 use crate::target::Isolation;
@@ -44,7 +45,7 @@ pub enum Pace {
 pub struct Options {
     /// Scale; one warehouse is about 100 MB of rows.
     pub warehouses: i64,
-    /// Terminals; spread over the warehouses in turn.
+    /// Terminals; spread over the warehouses in turn. With a warehouse for each node at least, those of one warehouse share a node.
     pub clients: usize,
     /// Measured time.
     pub duration: Duration,

@@ -168,13 +168,16 @@ async fn run_terminals(
     let end = measure + options.duration;
     let constants = Constants::run(Constants::load(options.seed), options.seed);
     let mut terminals = tokio::task::JoinSet::new();
-    for index in 0..options.clients.max(1) {
+    let owns_warehouses = target.nodes().is_some_and(|nodes| nodes as i64 <= options.warehouses);
+    for number in 0..options.clients.max(1) {
+        let home = number % options.warehouses as usize;
+        let index = if owns_warehouses { home } else { number };
         let (target, live, options) = (target.clone(), live.clone(), options.clone());
-        let random = Random::new(options.seed.wrapping_mul(1_000_003).wrapping_add(index as u64), constants);
+        let random = Random::new(options.seed.wrapping_mul(1_000_003).wrapping_add(number as u64), constants);
         terminals.spawn(async move {
             let connection = connect(target.as_ref(), index, &options, calls).await?;
             let terminal = Terminal {
-                home: index as i64 % options.warehouses + 1,
+                home: home as i64 + 1,
                 target: target.as_ref(),
                 index,
                 connection,
@@ -218,6 +221,7 @@ async fn connect(
 struct Terminal<'a> {
     home: i64,
     target: &'a dyn Target,
+    /// The number of its connection, which chooses the node.
     index: usize,
     connection: Box<dyn Connection>,
     options: &'a Options,

@@ -6,6 +6,30 @@ use crate::target::{Connection, TargetError};
 pub const TABLES: [&str; 9] =
     ["warehouse", "district", "customer", "history", "orders", "new_order", "item", "stock", "order_line"];
 
+/// The column of the warehouse in each of [`TABLES`].
+const WAREHOUSE: [Option<&str>; 9] = [
+    Some("w_id"),
+    Some("d_w_id"),
+    Some("c_w_id"),
+    Some("h_w_id"),
+    Some("o_w_id"),
+    Some("no_w_id"),
+    None,
+    Some("s_w_id"),
+    Some("ol_w_id"),
+];
+
+/// The way in which the tables are declared. The statements and the checks are the same for both.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub enum Layout {
+    /// As the specification has them.
+    #[default]
+    Plain,
+    /// Every table but `item` has a list partition for each warehouse.
+    Partitioned,
+}
+
 const CREATE: [&str; 9] = [
     "CREATE TABLE warehouse (w_id INT NOT NULL, w_name VARCHAR(10), w_street_1 VARCHAR(20), w_street_2 VARCHAR(20), \
      w_city VARCHAR(20), w_state CHAR(2), w_zip CHAR(9), w_tax DECIMAL(4,4), w_ytd DECIMAL(12,2), PRIMARY KEY (w_id))",
@@ -57,12 +81,24 @@ const FOREIGN_KEYS: [&str; 10] = [
 ];
 
 /// Drops the tables if they exist and recreates them, with their indexes.
-pub async fn create(connection: &mut dyn Connection) -> Result<(), TargetError> {
+pub async fn create(connection: &mut dyn Connection, layout: Layout, warehouses: i64) -> Result<(), TargetError> {
     for table in TABLES.iter().rev() {
         connection.batch(&format!("DROP TABLE IF EXISTS {table} CASCADE")).await?;
     }
-    for statement in CREATE.iter().chain(&INDEXES) {
+    let keys = WAREHOUSE.map(|column| column.filter(|_| layout == Layout::Partitioned));
+    for (statement, key) in CREATE.iter().zip(keys) {
+        let partitioning = key.map(|column| format!(" PARTITION BY LIST ({column})")).unwrap_or_default();
+        connection.batch(&format!("{statement}{partitioning}")).await?;
+    }
+    for statement in INDEXES {
         connection.batch(statement).await?;
+    }
+    if layout == Layout::Partitioned {
+        for w in 1..=warehouses {
+            let tables = TABLES.iter().zip(keys).filter(|(_, key)| key.is_some());
+            let partition = |(table, _)| format!("CREATE TABLE {table}_{w} PARTITION OF {table} FOR VALUES IN ({w})");
+            connection.batch(&Vec::from_iter(tables.map(partition)).join("; ")).await?;
+        }
     }
     Ok(())
 }

@@ -134,7 +134,8 @@ impl Line {
     }
 }
 
-fn other(w: i64, warehouses: i64, random: &mut Random) -> i64 {
+/// Any warehouse but `w`.
+pub fn other(w: i64, warehouses: i64, random: &mut Random) -> i64 {
     let other = random.uniform(1, warehouses - 1);
     if other >= w { other + 1 } else { other }
 }

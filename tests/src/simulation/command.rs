@@ -6,9 +6,12 @@
 use crate::seeds::Seeds;
 use crate::simulation::capacity::Demand;
 use crate::simulation::fault::{Fault, Kind};
+use crate::simulation::sizes::{Comparison, Trial};
 use crate::simulation::{Finder, Mutation, Pin, Plan, Report, mutations, run, scale};
 use crate::workload;
 use clap::Parser;
+use quorate_bench::scale::Workload;
+use quorate_bench::tpcc::Layout;
 use quorate_net::runtime::{Instant, Runtime};
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -72,9 +75,22 @@ struct Arguments {
     /// first seed. Then run clients on all nodes, and print what each node pays for them.
     #[arg(long, value_name = "RANGES")]
     scale: Option<usize>,
-    /// With --scale: the virtual seconds for which the clients run.
-    #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=3_600))]
-    serve: u64,
+    /// Instead of workloads and faults: the capacity of clusters of --sizes for a workload of `quorate bench scale`, with the
+    /// first seed: reads, updates, plain or partitioned.
+    #[arg(long, value_name = "WORKLOAD", conflicts_with = "scale", value_parser = scaled_workload)]
+    capacity: Option<Workload>,
+    /// With --capacity: the numbers of nodes. The others are compared with the first.
+    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = "3,9", value_parser = clap::value_parser!(u8).range(1..))]
+    sizes: Vec<u8>,
+    /// With --capacity: the statements of a second on each node, while the ranges are placed.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
+    pace: Option<u32>,
+    /// With --capacity: the percentage of order lines that another warehouse supplies.
+    #[arg(long, value_name = "PERCENT", default_value_t = 1, value_parser = clap::value_parser!(u8).range(0..=100))]
+    remote_stock: u8,
+    /// The virtual seconds for which the clients are measured: 5 with --scale, and 1 with --capacity.
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    serve: Option<u64>,
     /// Go on after a seed has failed, and shrink none.
     #[arg(long)]
     keep_going: bool,
@@ -121,7 +137,12 @@ pub fn main() -> ExitCode {
     if let Some(ranges) = arguments.scale
         && let Some(plan) = plans.next()
     {
-        return grow(&plan, ranges, Demand { lasts: Duration::from_secs(arguments.serve), ..DEMAND });
+        return grow(&plan, ranges, Demand { lasts: Duration::from_secs(arguments.serve.unwrap_or(5)), ..DEMAND });
+    }
+    if let Some(workload) = arguments.capacity
+        && let Some(plan) = plans.next()
+    {
+        return compare_sizes(&arguments, workload, plan.seed);
     }
     let clock = Runtime::real();
     let began = clock.now();
@@ -196,6 +217,32 @@ fn grow(plan: &Plan, ranges: usize, demand: Demand) -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+fn scaled_workload(name: &str) -> Result<Workload, &'static str> {
+    match name {
+        "reads" => Ok(Workload::Reads),
+        "updates" => Ok(Workload::Updates),
+        "plain" => Ok(Workload::Orders(Layout::Plain)),
+        "partitioned" => Ok(Workload::Orders(Layout::Partitioned)),
+        _ => Err("there are reads, updates, plain and partitioned"),
+    }
+}
+
+fn compare_sizes(arguments: &Arguments, workload: Workload, seed: u64) -> ExitCode {
+    let mut outcomes = Vec::new();
+    let done = arguments.sizes.iter().try_for_each(|nodes| {
+        let mut trial = Trial::new(workload, (*nodes).into());
+        (trial.setup.seed, trial.setup.remote_stock) = (seed, arguments.remote_stock);
+        trial.pace = arguments.pace.unwrap_or(trial.pace);
+        trial.lasts = arguments.serve.map_or(trial.lasts, Duration::from_secs);
+        trial.run(|line| eprintln!("{line}")).map(|outcome| outcomes.push(outcome))
+    });
+    let is_at_rest = outcomes.iter().all(|outcome| outcome.rest.is_some());
+    println!("{}: transactions a second, and the counts of each\n{}", workload.name(), Comparison(outcomes));
+    let verdict = done.and_then(|()| if is_at_rest { Ok(()) } else { Err("no rest".to_owned()) });
+    println!("verdict: {}", verdict.as_ref().err().map_or("at rest", String::as_str));
+    if verdict.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
 fn plans(arguments: &Arguments) -> Result<Plans, String> {

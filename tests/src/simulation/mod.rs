@@ -23,6 +23,7 @@
 //!     state      every version on the disks in the end
 //!   scale    a world of many nodes and ranges that has to come to rest
 //!     capacity   clients on all its nodes, and what each node pays for them
+//!   sizes    the workloads of `bench scale` on clusters of several sizes, which place their ranges by themselves
 //!   command  the program `simulate`
 //! ```
 //! The nodes are the code that ships, from the SQL session to log and engine. Only what stands below the seams is
@@ -47,6 +48,7 @@ mod observer;
 mod rot;
 mod run;
 pub mod scale;
+pub mod sizes;
 mod sleepers;
 mod state;
 mod story;

@@ -36,6 +36,13 @@ impl Process {
         HEAP_BYTES.get_or_init(|| bytes);
     }
 
+    /// The CPU time of another process; `None` on systems without `/proc`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cpu_seconds_of(process: u32) -> Option<f64> {
+        Some(name_and_seconds(&read_to_string(format!("/proc/{process}/stat")).ok()?)?.1)
+    }
+
     /// The figures of this moment; `None` on systems without `/proc`.
     #[must_use]
     pub fn current() -> Option<Process> {

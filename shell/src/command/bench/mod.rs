@@ -3,6 +3,7 @@
 mod distance;
 mod html;
 mod progress;
+mod scale;
 mod steps;
 mod target;
 
@@ -10,7 +11,7 @@ use super::{Context, runtime, units};
 use crate::exit::Failure;
 use clap::{Args, Subcommand, ValueEnum};
 use quorate_bench::target::{Isolation, Protocol};
-use quorate_bench::tpcc::{Options, Pace};
+use quorate_bench::tpcc::{Layout, Options, Pace};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -18,12 +19,14 @@ const EXAMPLES: &str = "\
 Examples:
   quorate bench tpcc                             3 nodes in this process: load, run 20 s, check
   quorate bench tpcc -w 10 --clients 8 --url postgres://root@127.0.0.1:7432/postgres
-  quorate bench distance --round-trip 80ms       what statements cost far from their leaders";
+  quorate bench distance --round-trip 80ms       what statements cost far from their leaders
+  quorate bench scale                            how much more 3 and 9 nodes can do than one";
 
 const TPCC_EXAMPLES: &str = "\
 Examples:
   quorate bench tpcc                                          all steps, 3 nodes in this process
   quorate bench tpcc init --url URL -w 10 && quorate bench tpcc run --url URL -w 10
+  quorate bench tpcc --partitioned -w 3 --url URL1,URL2,URL3   each node gets its own warehouses
   quorate bench tpcc --nodes 1 --dir ./tpcc --duration 60s --json";
 
 /// Run a benchmark and check its results.
@@ -41,6 +44,8 @@ enum What {
     Tpcc(Box<TpccArgs>),
     /// Round trips of typical statements between distant nodes
     Distance(distance::DistanceArgs),
+    /// The capacity of clusters of several sizes
+    Scale(Box<scale::ScaleArgs>),
 }
 
 /// One step of a benchmark.
@@ -97,6 +102,9 @@ struct TpccArgs {
     /// Connections that load
     #[arg(long, default_value_t = 4)]
     load_threads: usize,
+    /// Partition every table but item by its warehouse
+    #[arg(long)]
+    partitioned: bool,
     /// Add the foreign keys
     #[arg(long)]
     fks: bool,
@@ -115,6 +123,10 @@ struct TpccArgs {
 }
 
 impl TpccArgs {
+    fn layout(&self) -> Layout {
+        if self.partitioned { Layout::Partitioned } else { Layout::Plain }
+    }
+
     fn options(&self) -> Options {
         Options {
             warehouses: self.warehouses,
@@ -147,6 +159,7 @@ pub fn run(context: &Context, args: BenchArgs) -> Result<(), Failure> {
     let args = match args.what {
         What::Tpcc(args) => args,
         What::Distance(args) => return distance::run(context, &args),
+        What::Scale(args) => return scale::run(context, &args),
     };
     let runtime = runtime()?;
     let prepared = target::Prepared::open(context, &runtime, &args)?;

@@ -6,6 +6,7 @@ use quorate_bench::tpcc::{Live, Options, Progress};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
@@ -89,6 +90,14 @@ pub(super) fn running(context: &Context, options: &Options, live: Arc<Live>) -> 
             rates[3],
             rates[4]
         )
+    })
+}
+
+/// The newest line of `status`.
+pub(super) fn following(context: &Context, status: watch::Receiver<String>) -> Shown {
+    show(context, "{spinner} {msg}", 1, move |bar| {
+        bar.tick();
+        status.borrow().clone()
     })
 }
 

@@ -6,7 +6,7 @@ use super::progress;
 use super::{Step, TpccArgs};
 use crate::exit::{Exit, Failure};
 use quorate_bench::target::{Target, TargetError};
-use quorate_bench::tpcc::{self, Condition, Counted, Live, Options, Progress, Report, Results};
+use quorate_bench::tpcc::{self, Condition, Counted, Layout, Live, Options, Progress, Report, Results};
 use std::io::Write;
 use std::sync::Arc;
 use tokio::time::Instant;
@@ -18,7 +18,7 @@ pub(super) async fn run(context: &Context, args: &TpccArgs, target: &Arc<dyn Tar
     let page = args.html.as_deref().map(|path| create(path, args)).transpose()?;
     let mut record = Record::default();
     if all || args.step == Some(Step::Init) {
-        load(context, target, &options).await?;
+        load(context, target, &options, args.layout()).await?;
     }
     let results = match args.step {
         None | Some(Step::Run) => {
@@ -34,8 +34,9 @@ pub(super) async fn run(context: &Context, args: &TpccArgs, target: &Arc<dyn Tar
         (Some(results), checked) => {
             // The driver's counts lack the commits from before this run.
             let known = checked.as_ref().map(|(conditions, counted)| (conditions.as_slice(), *counted));
+            let layout = if args.partitioned && all { ", partitioned" } else { "" };
             let found = Report::new(
-                target.describe() + if args.procedures { ", procedures" } else { "" },
+                target.describe() + layout + if args.procedures { ", procedures" } else { "" },
                 &options,
                 &results,
                 known,
@@ -59,11 +60,11 @@ fn create(path: &std::path::Path, args: &TpccArgs) -> Result<std::fs::File, Fail
         .map_err(|error| Failure::new(Exit::Failed, format!("cannot write {}: {error}", path.display())))
 }
 
-async fn load(context: &Context, target: &Arc<dyn Target>, options: &Options) -> Result<(), Failure> {
+async fn load(context: &Context, target: &Arc<dyn Target>, options: &Options, layout: Layout) -> Result<(), Failure> {
     let started = Instant::now();
     let counted = Arc::new(Progress::default());
     let shown = progress::loading(context, counted.clone());
-    let loaded = tpcc::load(target.clone(), options, counted.clone()).await;
+    let loaded = tpcc::load_as(target.clone(), options, layout, counted.clone()).await;
     shown.finish();
     loaded.map_err(failure)?;
     say(context, &format!("loaded {} rows in {:.1} s", counted.rows().0, started.elapsed().as_secs_f64()));
@@ -145,7 +146,7 @@ fn verdict(args: &TpccArgs, conditions: &[Condition]) -> Result<(), Failure> {
     if broken.is_empty() { Ok(()) } else { Err(Failure::told(Exit::CheckFailed)) }
 }
 
-fn failure(error: TargetError) -> Failure {
+pub(super) fn failure(error: TargetError) -> Failure {
     let exit = Exit::of_statement(Some(&error.sqlstate), &error.message);
     Failure::new(exit, error.to_string())
 }

@@ -6,7 +6,7 @@ use super::steps::say;
 use super::{Step, TpccArgs};
 use crate::client::{RemoteConnector, is_url};
 use crate::exit::{Exit, Failure};
-use quorate_bench::target::{Dial, Dialled, Embedded, Postgres, Secured, Target, TargetError};
+use quorate_bench::target::{Dial, Dialled, Embedded, Postgres, Protocol, Secured, Target, TargetError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ pub(super) struct Prepared {
 impl Prepared {
     pub(super) fn open(context: &Context, runtime: &Runtime, args: &TpccArgs) -> Result<Prepared, Failure> {
         if !args.url.is_empty() {
-            return servers(args);
+            return Ok(Prepared { target: servers(&args.url, args.protocol)?, cluster: None, temporary: None });
         }
         if args.dir.is_none() && matches!(args.step, Some(Step::Run | Step::Check)) {
             return Err(Failure::new(Exit::Usage, "a step alone needs data that were loaded before")
@@ -80,20 +80,19 @@ async fn settle(context: &Context, cluster: &Cluster) -> bool {
     settled
 }
 
-fn servers(args: &TpccArgs) -> Result<Prepared, Failure> {
-    if !args.url.iter().all(|url| is_url(url)) {
+pub(super) fn servers(urls: &[String], protocol: Protocol) -> Result<Arc<dyn Target>, Failure> {
+    if !urls.iter().all(|url| is_url(url)) {
         return Err(Failure::new(Exit::Usage, "--url takes URLs").with_hint("postgres://USER@HOST:PORT/DATABASE"));
     }
-    let servers = Postgres { urls: args.url.clone(), protocol: args.protocol };
-    let parsed: Vec<_> = args.url.iter().map(|url| RemoteConnector::parse(url, &super::super::variable)).collect();
+    let servers = Postgres { urls: urls.to_vec(), protocol };
+    let parsed: Vec<_> = urls.iter().map(|url| RemoteConnector::parse(url, &super::super::variable)).collect();
     // Use TLS only if the URL demands it: its cost would distort runs on loopback.
-    let target: Arc<dyn Target> = if parsed.iter().flatten().any(RemoteConnector::requires_tls) {
+    Ok(if parsed.iter().flatten().any(RemoteConnector::requires_tls) {
         let all = parsed.into_iter().collect::<Result<_, _>>().map_err(|why| Failure::new(Exit::Usage, why))?;
         Arc::new(Secured { servers, dial: Box::new(InTurn(all)) })
     } else {
         Arc::new(servers)
-    };
-    Ok(Prepared { target, cluster: None, temporary: None })
+    })
 }
 
 /// Servers that are dialled in turn.

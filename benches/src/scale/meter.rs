@@ -1,0 +1,155 @@
+//! Reads the work of all nodes, and divides it by the transactions.
+
+use crate::target::{Cell, Connection, Row, TargetError};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// The columns of `quorate.work` that are summed over the nodes, each with its heading in reports.
+pub const COUNTS: &[(&str, &str)] = &[
+    ("range_requests", "requests"),
+    ("remote_requests", "remote"),
+    ("oracle_requests", "oracle"),
+    ("calls", "calls"),
+    ("written_ranges", "written"),
+    ("raft_entries", "entries"),
+    ("fsyncs", "fsyncs"),
+];
+/// A busy node may miss the second for which `quorate.work` waits, so the meter asks this often.
+const TRIES: usize = 10;
+const UNDEFINED_TABLE: &str = "42P01";
+
+/// Reads the CPU seconds of each node without asking it.
+pub type CpuClocks = Box<dyn Fn() -> Option<Vec<f64>> + Send + Sync>;
+
+/// The work of a cluster within some time.
+#[derive(Clone, Debug)]
+pub struct Work {
+    seconds: f64,
+    transactions: f64,
+    /// By node.
+    cpu_seconds: Vec<f64>,
+    /// In the order of [`COUNTS`]; empty for a release that lacks them.
+    counts: Vec<f64>,
+}
+
+/// The work for each transaction of the whole cluster, beyond that of the idle cluster.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Cost {
+    /// The CPU seconds of each node.
+    pub cpu_seconds: Vec<f64>,
+    /// In the order of [`COUNTS`]; empty for a release that lacks them.
+    pub counts: Vec<f64>,
+    /// The transactions of each second, which tell little where nodes share processors.
+    pub rate: f64,
+}
+
+impl Cost {
+    /// The CPU seconds of the busiest node.
+    pub fn busiest(&self) -> f64 {
+        self.cpu_seconds.iter().copied().fold(0.0, f64::max)
+    }
+
+    /// The busiest node's CPU time over the mean of all.
+    pub fn imbalance(&self) -> f64 {
+        self.busiest() * self.cpu_seconds.len() as f64 / self.cpu_seconds.iter().sum::<f64>()
+    }
+}
+
+/// Measures the nodes of one cluster.
+pub struct Meter {
+    connection: Box<dyn Connection>,
+    nodes: usize,
+    clocks: Option<CpuClocks>,
+    began: Instant,
+}
+
+impl Meter {
+    /// With `clocks`, it also measures a release that lacks `quorate.work`.
+    pub fn new(connection: Box<dyn Connection>, nodes: usize, clocks: Option<CpuClocks>) -> Meter {
+        Meter { connection, nodes, clocks, began: Instant::now() }
+    }
+
+    /// The work of a cluster that has no clients for this time.
+    ///
+    /// # Errors
+    /// Those of the target; a node does not answer, or restarts.
+    pub async fn idle(&mut self, time: Duration) -> Result<Work, TargetError> {
+        let none = AtomicU64::new(0);
+        let before = self.totals(&none).await?;
+        sleep(time).await;
+        self.totals(&none).await?.since(&before)
+    }
+
+    /// The cost of the transactions that are `committed` within `time`, or until there is one.
+    ///
+    /// # Errors
+    /// As [`Meter::idle`].
+    pub async fn cost(&mut self, time: Duration, committed: &AtomicU64, idle: &Work) -> Result<Cost, TargetError> {
+        let before = self.totals(committed).await?;
+        sleep(time).await;
+        while committed.load(Relaxed) as f64 <= before.transactions {
+            sleep(time).await;
+        }
+        let used = self.totals(committed).await?.since(&before)?;
+        let each =
+            |(all, at_rest): (&f64, &f64)| (all - at_rest * used.seconds / idle.seconds).max(0.0) / used.transactions;
+        Ok(Cost {
+            cpu_seconds: used.cpu_seconds.iter().zip(&idle.cpu_seconds).map(each).collect(),
+            counts: used.counts.iter().zip(&idle.counts).map(each).collect(),
+            rate: used.transactions / used.seconds,
+        })
+    }
+
+    async fn totals(&mut self, committed: &AtomicU64) -> Result<Work, TargetError> {
+        let rows = self.rows().await?;
+        let cpu_seconds = match &self.clocks {
+            Some(clocks) => clocks(),
+            None => rows.iter().map(|row| row.first().filter(|cpu| **cpu != Cell::Null).map(Cell::float)).collect(),
+        };
+        let sum = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(Cell::float).sum();
+        Ok(Work {
+            seconds: self.began.elapsed().as_secs_f64(),
+            transactions: committed.load(Relaxed) as f64,
+            cpu_seconds: cpu_seconds.ok_or_else(|| failed("the CPU time of a node is unknown; only Linux tells it"))?,
+            counts: if rows.is_empty() { Vec::new() } else { (1..=COUNTS.len()).map(sum).collect() },
+        })
+    }
+
+    /// The CPU time and the counts of each node; none if the release lacks them, and the clocks will do.
+    async fn rows(&mut self) -> Result<Vec<Row>, TargetError> {
+        let columns = Vec::from_iter(COUNTS.iter().map(|(column, _)| *column)).join(", ");
+        let sql = format!("SELECT cpu_seconds, {columns} FROM quorate.work ORDER BY node_id");
+        let mut answered = 0;
+        for _ in 0..TRIES {
+            match self.connection.query(&sql).await {
+                Ok(rows) if rows.len() == self.nodes => return Ok(rows),
+                Ok(rows) => answered = rows.len(),
+                Err(error) if error.sqlstate != UNDEFINED_TABLE => return Err(error),
+                Err(_) if self.clocks.is_some() => return Ok(Vec::new()),
+                Err(_) => return Err(failed("this server does not report its work; that needs Quorate 0.5.0")),
+            }
+        }
+        Err(failed(format!("{answered} nodes report their work, and {} are to be measured", self.nodes)))
+    }
+}
+
+impl Work {
+    fn since(&self, before: &Work) -> Result<Work, TargetError> {
+        let growth = |now: &[f64], then: &[f64]| {
+            let each = now.iter().zip(then).map(|(now, then)| (now >= then).then_some(now - then));
+            each.collect::<Option<Vec<f64>>>().ok_or_else(|| failed("a node has restarted while it was measured"))
+        };
+        Ok(Work {
+            seconds: self.seconds - before.seconds,
+            transactions: self.transactions - before.transactions,
+            cpu_seconds: growth(&self.cpu_seconds, &before.cpu_seconds)?,
+            counts: growth(&self.counts, &before.counts)?,
+        })
+    }
+}
+
+fn failed(message: impl Into<String>) -> TargetError {
+    TargetError::new("55000", message)
+}

@@ -1,0 +1,156 @@
+//! The tables and the transactions whose capacity is measured.
+
+use crate::target::{Cell, Connection, Isolation, Param, Statement, Target, TargetError};
+use crate::tpcc::random::Random;
+use crate::tpcc::transactions::{Input, Line, Run, other};
+use crate::tpcc::{self, Layout, Options, Progress, Size};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+static READ: Statement = Statement { id: 0, sql: "SELECT note FROM sale WHERE id = $1" };
+static UPDATE: Statement = Statement { id: 1, sql: "UPDATE sale SET amount = amount + 1 WHERE id = $1" };
+/// The rows of `sale` at full size, and those that one statement loads.
+const SALES: (i64, i64) = (4_000_000, 20_000);
+const ORDER_LINES: usize = 10;
+
+/// One kind of transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Workload {
+    /// Any row of one table, by its key.
+    Reads,
+    /// Any row of that table, by its key.
+    Updates,
+    /// TPC-C's new order with ten lines. Each node has the clients of one warehouse.
+    Orders(Layout),
+}
+
+impl Workload {
+    /// The name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Workload::Reads => "reads by key",
+            Workload::Updates => "updates by key",
+            Workload::Orders(Layout::Plain) => "new orders, plain",
+            Workload::Orders(Layout::Partitioned) => "new orders, partitioned",
+        }
+    }
+}
+
+/// A workload on a cluster.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Setup {
+    pub workload: Workload,
+    pub nodes: usize,
+    /// The clients on each node.
+    pub clients: usize,
+    /// The rows of the table that is read or updated.
+    pub rows: i64,
+    /// The rows of `item`; an order needs ten.
+    pub items: i64,
+    /// The customers of a district.
+    pub customers: i64,
+    /// The percentage of order lines that another warehouse supplies.
+    pub remote_stock: u8,
+    pub seed: u64,
+}
+
+impl Setup {
+    /// The workload on tables that are `shrink` times smaller than TPC-C's, or than four million rows.
+    pub fn new(workload: Workload, nodes: usize, shrink: u32) -> Setup {
+        let shrunk = |rows: i64, least: i64| (rows / i64::from(shrink.max(1))).max(least);
+        Setup {
+            workload,
+            nodes,
+            clients: if matches!(workload, Workload::Orders(_)) { 4 } else { 16 },
+            rows: shrunk(SALES.0, 1),
+            items: shrunk(Size::SPECIFIED.items, ORDER_LINES as i64),
+            customers: shrunk(Size::SPECIFIED.customers, 1),
+            remote_stock: 1,
+            seed: 1,
+        }
+    }
+
+    /// Creates and fills the tables, in a database that has none.
+    ///
+    /// # Errors
+    /// Those of the target.
+    pub async fn load(&self, target: &Arc<dyn Target>, progress: Arc<Progress>) -> Result<(), TargetError> {
+        let Workload::Orders(layout) = self.workload else {
+            return self.load_sales(target.connect(0).await?.as_mut(), &progress).await;
+        };
+        let options = Options { warehouses: self.nodes as i64, seed: self.seed, ..Options::default() };
+        let size = Size { items: self.items, customers: self.customers };
+        tpcc::load_sized(target.clone(), &options, layout, size, progress).await?;
+        tpcc::analyze(target.as_ref()).await
+    }
+
+    async fn load_sales(&self, connection: &mut dyn Connection, progress: &Progress) -> Result<(), TargetError> {
+        progress.total.store(self.rows as u64, Relaxed);
+        connection.batch("CREATE TABLE sale (id int PRIMARY KEY, shop int, amount int, note text)").await?;
+        for first in (1..=self.rows).step_by(SALES.1 as usize) {
+            let last = self.rows.min(first + SALES.1 - 1);
+            let rows = format!("SELECT n, n % 10000, 0, repeat('x', 40) FROM generate_series({first}, {last}) n");
+            connection.batch(&format!("INSERT INTO sale {rows}")).await?;
+            progress.done.store(last as u64, Relaxed);
+        }
+        connection.batch("ANALYZE sale").await
+    }
+
+    /// Checks that the tables show exactly the `committed` transactions.
+    ///
+    /// # Errors
+    /// Those of the target; XX000 if they do not.
+    pub async fn check(&self, target: &dyn Target, committed: u64) -> Result<(), TargetError> {
+        let sql = match self.workload {
+            Workload::Reads => return Ok(()),
+            Workload::Updates => "SELECT sum(amount) FROM sale".to_owned(),
+            Workload::Orders(_) => format!("SELECT sum(d_next_o_id - {}) FROM district", self.customers + 1),
+        };
+        let found = target.connect(0).await?.query(&sql).await?.iter().flatten().next().map_or(0, Cell::int);
+        if found == committed.cast_signed() {
+            return Ok(());
+        }
+        Err(TargetError::new("XX000", format!("{committed} transactions have committed, and the tables show {found}")))
+    }
+
+    /// Tries one transaction of a client on the node at place `node`. Returns whether it has committed; a conflict is no error.
+    pub(super) async fn transact(
+        &self,
+        connection: &mut dyn Connection,
+        node: usize,
+        random: &mut Random,
+    ) -> Result<bool, TargetError> {
+        let done = match self.workload {
+            Workload::Reads => connection.run(&READ, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop),
+            Workload::Updates => connection.run(&UPDATE, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop),
+            Workload::Orders(_) => {
+                let order = self.order(node as i64 + 1, random);
+                Run { connection: &mut *connection, isolation: Isolation::Serializable, now: 0 }
+                    .run(&order)
+                    .await
+                    .map(drop)
+            }
+        };
+        match done {
+            Err(error) if error.is_retryable() => connection.batch("ROLLBACK").await.map(|()| false),
+            done => done.map(|()| true),
+        }
+    }
+
+    /// An order whose lines are sorted by item: in small tables, orders would otherwise deadlock.
+    fn order(&self, w: i64, random: &mut Random) -> Input {
+        let mut items = BTreeSet::new();
+        while items.len() < ORDER_LINES.min(self.items as usize) {
+            items.insert(random.uniform(1, self.items));
+        }
+        let (d, c) = (random.uniform(1, 10), random.uniform(1, self.customers));
+        let line = |item| {
+            let is_remote = self.nodes > 1 && random.percent(self.remote_stock.into());
+            Line { item, supplier: if is_remote { other(w, self.nodes as i64, random) } else { w }, quantity: 5 }
+        };
+        Input::NewOrder { w, d, c, lines: items.into_iter().map(line).collect(), rollback: false }
+    }
+}

@@ -1,0 +1,122 @@
+//! One workload on one cluster, in a database that exists only for it.
+
+use super::super::steps::failure;
+use super::ScaleArgs;
+use crate::exit::{Exit, Failure};
+use quorate_bench::scale::{Clients, Cost, CpuClocks, Meter, Placement, Setup};
+use quorate_bench::target::{Connection, Target, TargetError};
+use quorate_bench::tpcc::Progress;
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+/// The time limit for dropping the database, which a cluster that has failed would never do.
+const DROPPING: Duration = Duration::from_secs(60);
+
+pub(super) struct Measurement<'a> {
+    pub(super) args: &'a ScaleArgs,
+    pub(super) setup: Setup,
+    /// The line that tells the user of the progress.
+    pub(super) status: &'a watch::Sender<String>,
+    pub(super) interrupted: &'a CancellationToken,
+}
+
+pub(super) struct Measured {
+    /// One for each run.
+    pub(super) costs: Vec<Cost>,
+    /// The time from the first transaction to the last move; `None` if the ranges did not come to rest.
+    pub(super) rest: Option<Duration>,
+    /// The ranges that have moved during the runs.
+    pub(super) late_moves: usize,
+    pub(super) ranges: usize,
+}
+
+/// Another database of a target.
+struct InDatabase {
+    servers: Arc<dyn Target>,
+    name: String,
+}
+
+#[async_trait::async_trait]
+impl Target for InDatabase {
+    async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
+        self.servers.connect_to(index, &self.name).await
+    }
+
+    fn describe(&self) -> String {
+        self.servers.describe()
+    }
+}
+
+impl Measurement<'_> {
+    pub(super) fn tell(&self, line: impl std::fmt::Display) {
+        self.status.send_replace(format!("  {line}"));
+    }
+
+    pub(super) async fn unless_interrupted<T>(
+        &self,
+        work: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        self.interrupted.run_until_cancelled(work).await.unwrap_or_else(|| Err(Failure::told(Exit::Interrupted)))
+    }
+
+    /// Measures the servers. With `clocks` they are this program's own, and end with their database.
+    pub(super) async fn run(&self, servers: &Arc<dyn Target>, clocks: Option<CpuClocks>) -> Result<Measured, Failure> {
+        let is_own = clocks.is_some();
+        let connect = self.unless_interrupted(async { servers.connect(0).await.map_err(failure) });
+        let (mut admin, name) = (connect.await?, format!("quorate_scale_{:016x}", RandomState::new().hash_one(0)));
+        admin.batch(&format!("CREATE DATABASE {name}")).await.map_err(failure)?;
+        let target: Arc<dyn Target> = Arc::new(InDatabase { servers: servers.clone(), name: name.clone() });
+        let measured = self.unless_interrupted(async { self.measure(&target, clocks).await.map_err(failure) }).await;
+        if is_own {
+            return measured;
+        }
+        let sql = format!("DROP DATABASE {name} WITH (FORCE)");
+        let why = match timeout(DROPPING, async { servers.connect(0).await?.batch(&sql).await }).await {
+            Ok(Ok(())) => return measured,
+            Ok(Err(error)) => error.to_string(),
+            Err(elapsed) => elapsed.to_string(),
+        };
+        let left = measured.err().unwrap_or_else(|| Failure::new(Exit::Failed, why));
+        Err(left.with_hint(format!("The benchmark's database is left. Remove it with: {sql}")))
+    }
+
+    async fn measure(&self, target: &Arc<dyn Target>, clocks: Option<CpuClocks>) -> Result<Measured, TargetError> {
+        let ScaleArgs { duration, runs, calm, settle, .. } = *self.args;
+        self.tell("measuring the idle cost");
+        let mut meter = Meter::new(target.connect(0).await?, self.setup.nodes, clocks);
+        let idle = meter.idle(duration).await?;
+        self.load(target).await?;
+        let mut placement = Placement::watch(target.connect(0).await?).await?;
+        let mut clients = Clients::start(target, self.setup, Duration::ZERO);
+        let committed = clients.committed();
+        // One node places nothing, and only warms its caches.
+        let calm = if self.setup.nodes == 1 { calm.min(duration / 2) } else { calm };
+        let rest = clients.during(placement.rest(calm, settle, |now| self.tell(format!("placing: {now}")))).await?;
+        let (mut costs, mut late_moves) = (Vec::new(), 0);
+        for run in 1..=runs {
+            self.tell(format!("run {run} of {runs}"));
+            costs.push(clients.during(meter.cost(duration, &committed, &idle)).await?);
+            late_moves += placement.look().await?;
+        }
+        self.setup.check(target.as_ref(), clients.stop().await?).await?;
+        Ok(Measured { costs, rest, late_moves, ranges: placement.ranges() })
+    }
+
+    async fn load(&self, target: &Arc<dyn Target>) -> Result<(), TargetError> {
+        let progress = Arc::new(Progress::default());
+        let mut loading = std::pin::pin!(self.setup.load(target, progress.clone()));
+        loop {
+            tokio::select! {
+                loaded = &mut loading => return loaded,
+                () = sleep(Duration::from_millis(500)) => {
+                    let (done, all) = progress.rows();
+                    self.tell(format!("loading: {done} of {all} rows"));
+                }
+            }
+        }
+    }
+}

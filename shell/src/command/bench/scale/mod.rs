@@ -1,0 +1,222 @@
+//! `quorate bench scale`: the capacity of clusters of several sizes, by the method of [`quorate_bench::scale`].
+//!
+//! `processes.rs` starts the clusters on this machine, `measure.rs` runs one workload on one cluster, and `report.rs` prints the
+//! tables.
+//!
+//! Invariant: on a user's cluster it writes only to a database that it has created, and changes no setting.
+
+mod measure;
+mod processes;
+mod report;
+
+use super::super::{Context, runtime, units};
+use super::{progress, target};
+use crate::exit::{Exit, Failure};
+use clap::{Args, ValueEnum};
+use measure::{Measured, Measurement};
+use processes::Processes;
+use quorate_bench::scale::{Setup, Workload};
+use quorate_bench::target::{Protocol, Target};
+use quorate_bench::tpcc::Layout;
+use std::io::Write;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate bench scale                                  1, 3 and 9 nodes on this machine
+  quorate bench scale --nodes 1,5 --only partitioned
+  quorate bench scale --baseline ./quorate-0.4.0       against one node of another release
+  quorate bench scale --url URL --url URL1,URL2,URL3   two clusters of your own machines";
+
+/// The capacity of clusters of several sizes: one over the busiest node's CPU time for each transaction.
+#[derive(Debug, Args)]
+#[command(before_help = EXAMPLES)]
+pub(super) struct ScaleArgs {
+    /// Sizes of the clusters to start on this machine; the first is the baseline
+    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = "1,3,9", value_parser = clap::value_parser!(u8).range(1..=30))]
+    nodes: Vec<u8>,
+    /// A running cluster instead: one URL for each node; repeat it for more clusters
+    ///
+    /// The benchmark works in a database of its own, which it drops. The role needs CREATEDB and pg_monitor. The load is as heavy as
+    /// the cluster allows, and draws leaders and replicas after it.
+    #[arg(long, value_name = "URL,...", conflicts_with_all = ["nodes", "program", "baseline", "dir"])]
+    url: Vec<String>,
+    /// Take one node of this program as the baseline
+    #[arg(long, value_name = "FILE")]
+    baseline: Option<PathBuf>,
+    /// Start the nodes with this program [default: this one]
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
+    /// Keep their data below this directory while they run [default: the temporary one]
+    #[arg(long)]
+    dir: Option<PathBuf>,
+    /// Only these workloads
+    #[arg(long, value_name = "NAME,...", value_enum, value_delimiter = ',')]
+    only: Vec<Named>,
+    /// How many times smaller the tables are than TPC-C's, and than 4 million rows
+    #[arg(long, value_name = "FACTOR", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    shrink: u32,
+    /// Clients on each node [default: 16; 4 for new orders]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=900))]
+    clients: Option<u16>,
+    /// Order lines that another warehouse supplies
+    #[arg(long, value_name = "PERCENT", default_value_t = 1, value_parser = clap::value_parser!(u8).range(0..=100))]
+    remote_stock: u8,
+    /// Measurements of each workload on each cluster; the medians are printed
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    runs: u8,
+    /// The time of one measurement
+    #[arg(long, value_name = "TIME", default_value = "4s", value_parser = positive)]
+    duration: Duration,
+    /// The time without a move after which the ranges count as placed
+    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = units::duration)]
+    calm: Duration,
+    /// Measure although ranges still move after this time
+    #[arg(long, value_name = "TIME", default_value = "3m", value_parser = units::duration)]
+    settle: Duration,
+    /// The report as a JSON object
+    #[arg(long)]
+    json: bool,
+}
+
+/// The workloads by their names on the command line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Named {
+    /// Reads of one table by key
+    Reads,
+    /// Updates of one table by key
+    Updates,
+    /// TPC-C's new orders, in plain tables
+    Plain,
+    /// New orders in tables that are partitioned by warehouse
+    Partitioned,
+}
+
+impl Named {
+    fn workload(self) -> Workload {
+        match self {
+            Named::Reads => Workload::Reads,
+            Named::Updates => Workload::Updates,
+            Named::Plain => Workload::Orders(Layout::Plain),
+            Named::Partitioned => Workload::Orders(Layout::Partitioned),
+        }
+    }
+
+    /// The workload of the baseline that it is compared with: one node has no reason for partitions.
+    fn baseline(self) -> Named {
+        if self == Named::Partitioned { Named::Plain } else { self }
+    }
+}
+
+fn positive(text: &str) -> Result<Duration, String> {
+    Some(units::duration(text)?).filter(|time| !time.is_zero()).ok_or_else(|| "it must be more than zero".to_owned())
+}
+
+/// A cluster to measure.
+struct Cluster {
+    /// Its name in the report.
+    label: String,
+    nodes: usize,
+    source: Source,
+}
+
+enum Source {
+    /// Processes of this program, which are started anew for each workload.
+    Program(PathBuf),
+    Servers(Arc<dyn Target>),
+}
+
+impl ScaleArgs {
+    /// The clusters, the baseline first.
+    fn clusters(&self) -> Result<Vec<Cluster>, Failure> {
+        let cluster = |nodes: usize, source| Cluster { label: units::counted(nodes as u64, "node"), nodes, source };
+        let running = |urls: &String| {
+            let urls: Vec<String> = urls.split(',').map(str::to_owned).collect();
+            Ok(cluster(urls.len(), Source::Servers(target::servers(&urls, Protocol::Prepared)?)))
+        };
+        if !self.url.is_empty() {
+            return self.url.iter().map(running).collect();
+        }
+        let program = self.program.clone().map_or_else(std::env::current_exe, Ok)?;
+        let other = |other| Cluster { label: "baseline".to_owned(), ..cluster(1, Source::Program(other)) };
+        let own = self.nodes.iter().map(|nodes| cluster((*nodes).into(), Source::Program(program.clone())));
+        Ok(self.baseline.clone().map(other).into_iter().chain(own).collect())
+    }
+
+    /// The workloads that the cluster at this place runs.
+    fn workloads(&self, place: usize) -> impl Iterator<Item = Named> {
+        let all = || Named::value_variants().iter().copied();
+        let is_chosen = move |named: &Named| self.only.is_empty() || self.only.contains(named);
+        all().filter(move |named| {
+            let is_compared_with = all().filter(is_chosen).any(|chosen| chosen.baseline() == *named);
+            if place == 0 { is_compared_with || is_chosen(named) && self.baseline.is_none() } else { is_chosen(named) }
+        })
+    }
+
+    fn setup(&self, named: Named, nodes: usize) -> Setup {
+        let mut setup = Setup::new(named.workload(), nodes, self.shrink);
+        setup.clients = self.clients.map_or(setup.clients, usize::from);
+        setup.remote_stock = self.remote_stock;
+        setup
+    }
+}
+
+pub(super) fn run(context: &Context, args: &ScaleArgs) -> Result<(), Failure> {
+    let clusters = args.clusters()?;
+    let mut results = Vec::new();
+    let done = runtime()?.block_on(async {
+        let (status, interrupted) = (watch::Sender::new(String::new()), interruption()?);
+        for (place, cluster) in clusters.iter().enumerate() {
+            for named in args.workloads(place) {
+                context.note(&format!("{}, {}", cluster.label, named.workload().name()));
+                let (setup, shown) =
+                    (args.setup(named, cluster.nodes), progress::following(context, status.subscribe()));
+                let measured =
+                    measure(cluster, &Measurement { args, setup, status: &status, interrupted: &interrupted }).await;
+                shown.finish();
+                results.push(report::Entry { place, named, measured: measured? });
+            }
+        }
+        Ok(())
+    });
+    // The figures before a failure may have taken many minutes.
+    if !results.is_empty() {
+        let report = report::Report { clusters: &clusters, entries: &results };
+        writeln!(std::io::stdout(), "{}", if args.json { report.json().to_string() } else { report.text() })?;
+    }
+    done
+}
+
+async fn measure(cluster: &Cluster, measurement: &Measurement<'_>) -> Result<Measured, Failure> {
+    let measured = match &cluster.source {
+        Source::Servers(servers) => measurement.run(servers, None).await,
+        Source::Program(program) => {
+            let processes = measurement.unless_interrupted(Processes::start(program, measurement)).await?;
+            measurement.run(&processes.target(), Some(processes.clocks())).await
+        }
+    };
+    measured.map_err(|failure| match &cluster.source {
+        // The terminal's signal also reaches the nodes, whose clients then fail.
+        Source::Program(_) if measurement.interrupted.is_cancelled() => Failure::told(Exit::Interrupted),
+        _ => failure,
+    })
+}
+
+/// A token that SIGINT or SIGTERM cancels, so that the benchmark can stop its nodes and drop its database.
+fn interruption() -> Result<CancellationToken, Failure> {
+    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    let token = CancellationToken::new();
+    let cancels = token.clone();
+    tokio::spawn(async move {
+        tokio::select! {
+            _ = interrupt.recv() => cancels.cancel(),
+            _ = terminate.recv() => cancels.cancel(),
+        }
+    });
+    Ok(token)
+}

@@ -1,0 +1,120 @@
+//! A cluster of processes on loopback. Nodes inside this process would not do: the CPU time of each must be told apart.
+
+use super::super::steps::failure;
+use super::measure::Measurement;
+use crate::exit::{Exit, Failure};
+use quorate_bench::scale::{CpuClocks, Workload};
+use quorate_bench::target::{Postgres, Protocol, Target};
+use quorate_bench::tpcc::Layout;
+use std::fs::{File, read_to_string};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::time::Duration;
+use tempfile::TempDir;
+use tokio::time::{sleep, timeout};
+
+/// The time limit for a cluster to form, and the pause between two looks.
+const FORMING: (Duration, Duration) = (Duration::from_secs(300), Duration::from_millis(50));
+/// By default each node would take the memory of the whole machine.
+const MEMORY: &str = "700MiB";
+/// The size in MiB above which a cluster of more than three nodes splits a range.
+const RANGE_SIZE: u32 = 64;
+
+/// Running nodes. Dropping them kills them, and removes their data.
+pub(super) struct Processes {
+    children: Vec<Child>,
+    urls: Vec<String>,
+    directory: TempDir,
+}
+
+impl Processes {
+    pub(super) async fn start(program: &Path, measurement: &Measurement<'_>) -> Result<Processes, Failure> {
+        let parent = measurement.args.dir.clone().unwrap_or_else(std::env::temp_dir);
+        let directory = TempDir::with_prefix_in("quorate-scale-", &parent).map_err(|error| {
+            Failure::new(Exit::Directory, format!("cannot make a directory in {}: {error}", parent.display()))
+        })?;
+        let mut processes = Processes { children: Vec::new(), urls: Vec::new(), directory };
+        let late = |_| Failure::new(Exit::TimedOut, format!("the cluster has not formed within {:?}", FORMING.0));
+        timeout(FORMING.0, processes.form(program, measurement)).await.map_err(late)??;
+        Ok(processes)
+    }
+
+    async fn form(&mut self, program: &Path, measurement: &Measurement<'_>) -> Result<(), Failure> {
+        let nodes = measurement.setup.nodes;
+        for node in 1..=nodes {
+            measurement.tell(format!("starting node {node} of {nodes}"));
+            let token = if node == 1 { None } else { Some(self.ask("SELECT quorate.create_join_token()").await?) };
+            self.add(program, token).await?;
+        }
+        measurement.tell("waiting for the replicas");
+        while nodes >= 3 && self.ask("SELECT bool_and(cardinality(replicas) >= 3) FROM quorate.ranges").await? != "t" {
+            sleep(FORMING.1).await;
+        }
+        // Small tables would share one range, and hide that orders cross the cuts between tables of full size.
+        if measurement.setup.workload == Workload::Orders(Layout::Plain) && nodes > 3 && measurement.args.shrink > 1 {
+            let size = (RANGE_SIZE / measurement.args.shrink).max(1);
+            self.ask(&format!("SELECT quorate.set_cluster_setting('range_size', '{size}MB')")).await?;
+        }
+        Ok(())
+    }
+
+    /// Starts a node on free ports, and waits until it has told its address.
+    async fn add(&mut self, program: &Path, token: Option<String>) -> Result<(), Failure> {
+        let data = self.directory.path().join(format!("n{}", self.urls.len() + 1));
+        let log = data.with_extension("log");
+        let (output, mut command) = (File::create(&log)?, Command::new(program));
+        command.arg("start").arg(data).args(["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0"]);
+        command.args(["--http-addr", "off", "--max-memory", MEMORY]);
+        // The variables of a real node could make this one join its cluster, or listen beyond loopback.
+        for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"QUORATE_")) {
+            command.env_remove(name);
+        }
+        command.envs(token.map(|token| ("QUORATE_JOIN", token)));
+        let child = command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn();
+        let unusable = |error| Failure::new(Exit::Failed, format!("cannot run {}: {error}", program.display()));
+        let child = self.children.push_mut(child.map_err(unusable)?);
+        loop {
+            let (has_ended, said) = (child.try_wait()?.is_some(), read_to_string(&log)?);
+            if has_ended {
+                return Err(Failure::new(
+                    Exit::Failed,
+                    format!("{} has started no node: {}", program.display(), said.trim()),
+                ));
+            }
+            if let Some(url) =
+                said.split(' ').find(|word| word.starts_with("postgres://") && word.ends_with("/postgres"))
+            {
+                self.urls.push(url.to_owned());
+                return Ok(());
+            }
+            sleep(FORMING.1).await;
+        }
+    }
+
+    /// The one value that the first node answers with.
+    async fn ask(&self, sql: &str) -> Result<String, Failure> {
+        let rows = self.target().connect(0).await.map_err(failure)?.query(sql).await.map_err(failure)?;
+        Ok(rows.iter().flatten().next().map(|value| value.text().to_owned()).unwrap_or_default())
+    }
+
+    pub(super) fn target(&self) -> Arc<dyn Target> {
+        Arc::new(Postgres { urls: self.urls.clone(), protocol: Protocol::Prepared })
+    }
+
+    /// Reads the CPU time from outside, which works for the program of any release.
+    pub(super) fn clocks(&self) -> CpuClocks {
+        let processes: Vec<u32> = self.children.iter().map(Child::id).collect();
+        Box::new(move || processes.iter().copied().map(quorate::node::Process::cpu_seconds_of).collect())
+    }
+}
+
+impl Drop for Processes {
+    fn drop(&mut self) {
+        for child in &mut self.children {
+            if let Err(error) = child.kill().and_then(|()| child.wait()) {
+                tracing::warn!(%error, process = child.id(), "a node of the benchmark may still run");
+            }
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! The workloads of `quorate bench scale` on clusters of any size, with the ledger in place of real processors.
+//!
+//! ```text
+//!   placing     a few transactions a second on each node, until nothing moves
+//!   measuring   no pauses, for a second or so: the processors are full, and the nodes batch
+//! ```
+//! Minutes at full load would take hours for a hundred nodes. So the placement has far fewer transactions to go by than in a real
+//! cluster, and its time to rest is an upper bound.
+
+use super::{Nodes, Plan, World};
+use quorate_bench::scale::{COUNTS, Clients, Cost, Meter, Placement, Setup, Workload};
+use quorate_bench::target::{Target, TargetError};
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// Without a move for this long, the cluster is at rest.
+const CALM: Duration = Duration::from_secs(25);
+const LIMIT: Duration = Duration::from_secs(300);
+/// The time over which the idle cost is taken, and that in which the queues fill once the pauses have ended.
+const IDLE: Duration = Duration::from_secs(2);
+const RAMP: Duration = Duration::from_millis(200);
+/// A new order has about so many statements.
+const ORDER_STATEMENTS: f64 = 48.0;
+
+/// One workload on a cluster of some size.
+#[derive(Clone, Copy, Debug)]
+pub struct Trial {
+    pub setup: Setup,
+    /// The statements of a second on each node, while the ranges are placed.
+    pub pace: u32,
+    /// The time of the measurement.
+    pub lasts: Duration,
+}
+
+/// The result of a [`Trial`].
+#[derive(Clone, Debug)]
+pub struct Outcome {
+    pub cost: Cost,
+    /// The time from the first transaction to the last move; `None` if the ranges did not come to rest.
+    pub rest: Option<Duration>,
+}
+
+impl Trial {
+    /// A trial with small tables. They have enough items that the orders of a warehouse seldom meet.
+    #[must_use]
+    pub fn new(workload: Workload, nodes: usize) -> Trial {
+        let mut setup = Setup::new(workload, nodes, 1_000);
+        setup.items = 1_000;
+        Trial { setup, pace: 200, lasts: Duration::from_secs(1) }
+    }
+
+    /// Forms the cluster, lets it place its ranges, and measures it. `report` is told of the progress.
+    ///
+    /// # Errors
+    /// A statement fails, or a rule is broken.
+    pub fn run(&self, report: impl Fn(String)) -> Result<Outcome, String> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        runtime.map_err(|error| error.to_string())?.block_on(async {
+            let world = World::form(&Plan::of(self.setup.seed, "counter", self.setup.nodes, 0, &[])).await?;
+            let outcome = self.measure(&world, report).await;
+            let findings = world.observed();
+            world.end().await;
+            if findings.is_empty() { outcome.map_err(|error| error.to_string()) } else { Err(format!("{findings:?}")) }
+        })
+    }
+
+    async fn measure(&self, world: &Arc<World>, report: impl Fn(String)) -> Result<Outcome, TargetError> {
+        let (target, nodes): (Arc<dyn Target>, _) = (Arc::new(Nodes::new(world.clone())), self.setup.nodes);
+        (0..nodes).for_each(|at| world.open_account(at, 1));
+        let ledger = world.network().ledger().clone();
+        let clocks = move || (1..=nodes as u64).map(|node| Some(ledger.busy_time(node)?.as_secs_f64())).collect();
+        let mut meter = Meter::new(target.connect(0).await?, nodes, Some(Box::new(clocks)));
+        let idle = meter.idle(IDLE).await?;
+        self.setup.load(&target, Arc::default()).await?;
+
+        let mut placement = Placement::watch(target.connect(0).await?).await?;
+        let mut clients = Clients::start(&target, self.setup, self.pause());
+        let mut looks = 0;
+        let tell = |placement: &Placement| {
+            // No checker reads the transactions, which would fill the memory.
+            drop(world.witnessed().take());
+            looks += 1;
+            if looks % 10 == 0 {
+                report(format!("{nodes} nodes: {placement}"));
+            }
+        };
+        let rest = clients.during(placement.rest(CALM, LIMIT, tell)).await?;
+
+        clients.set_pause(Duration::ZERO);
+        sleep(RAMP).await;
+        let committed = clients.committed();
+        let cost = clients.during(meter.cost(self.lasts, &committed, &idle)).await?;
+        self.setup.check(target.as_ref(), clients.stop().await?).await?;
+        Ok(Outcome { cost, rest })
+    }
+
+    /// The pause of each client that gives the pace.
+    fn pause(&self) -> Duration {
+        let statements = if matches!(self.setup.workload, Workload::Orders(_)) { ORDER_STATEMENTS } else { 1.0 };
+        Duration::from_secs_f64(self.setup.clients as f64 * statements / f64::from(self.pace))
+    }
+}
+
+impl Outcome {
+    /// The transactions of a second, with one processor for each node.
+    #[must_use]
+    pub fn capacity(&self) -> f64 {
+        self.cost.busiest().recip()
+    }
+
+    /// The capacity for each node.
+    fn share(&self) -> f64 {
+        self.capacity() / self.cost.cpu_seconds.len() as f64
+    }
+}
+
+/// Outcomes side by side. Each is compared with the first, as if that had grown with the number of its nodes.
+pub struct Comparison(pub Vec<Outcome>);
+
+impl fmt::Display for Comparison {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "nodes capacity   linear  busiest   uneven")?;
+        COUNTS.iter().try_for_each(|(_, heading)| write!(f, "{heading:>9}"))?;
+        write!(f, "  at rest")?;
+        for outcome in &self.0 {
+            let (cpu, linear) = (&outcome.cost.cpu_seconds, 100.0 * outcome.share() / self.0[0].share());
+            let busiest = cpu.iter().position(|seconds| *seconds >= outcome.cost.busiest()).unwrap_or(0) + 1;
+            write!(f, "\n{:>5}{:>9.0}{linear:>7.0} %", cpu.len(), outcome.capacity())?;
+            write!(f, "{:>9}{:>9.2}", format!("n{busiest}"), outcome.cost.imbalance())?;
+            outcome.cost.counts.iter().try_for_each(|count| write!(f, "{count:>9.2}"))?;
+            write!(f, "{:>9}", outcome.rest.map_or("never".to_owned(), |time| format!("{} s", time.as_secs())))?;
+        }
+        Ok(())
+    }
+}
