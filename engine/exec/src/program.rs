@@ -9,6 +9,7 @@ use crate::keys::ScanLayout;
 use crate::operator::{Suitability, adapt_scans};
 use quorate_planner::catalog::{ColumnId, VirtualTable};
 use quorate_planner::plan::node::Memoize;
+use quorate_planner::plan::partition::Selector;
 use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, LockRows, Node, NodeKind, Plan, PlanBody, RowMark, Scan,
     SetOperation, SortKey, TableFunction, Window, actual,
@@ -134,8 +135,8 @@ pub enum Step {
     Limit(Option<Expr>, Option<Expr>, Vec<SortKey>),
     /// `DISTINCT` or `DISTINCT ON`.
     Distinct(Option<Vec<Expr>>),
-    /// UNION ALL.
-    Append,
+    /// UNION ALL, or partitions.
+    Append(Option<Box<Selector>>),
     /// UNION, EXCEPT, INTERSECT.
     SetOp(SetOperation, bool),
     /// A subquery per row; inputs are the rows and the subquery. With whether it is correlated, and its guard.
@@ -378,7 +379,7 @@ fn step(kind: &NodeKind) -> Result<Step> {
         }
         NodeKind::Limit { limit, offset, ties, .. } => Step::Limit(limit.clone(), offset.clone(), ties.clone()),
         NodeKind::Distinct { on, .. } => Step::Distinct(on.clone()),
-        NodeKind::Append { .. } => Step::Append,
+        NodeKind::Append { selector, .. } => Step::Append(selector.clone()),
         NodeKind::SetOp { operation, all, .. } => Step::SetOp(*operation, *all),
         NodeKind::Apply { kind, correlated, guard, .. } => Step::Apply(kind.clone(), *correlated, guard.clone()),
         NodeKind::Recursive { all, .. } => Step::Recursive(*all),

@@ -32,6 +32,7 @@ pub fn explained(plan: Plan, options: ExplainOptions) -> Plan {
         tag: "EXPLAIN",
         notices: plan.notices.clone(),
         needs: plan.needs.clone(),
+        locked_partitions: plan.locked_partitions.clone(),
         body: PlanBody::Explain { options, plan: Arc::new(plan) },
     }
 }
@@ -106,6 +107,7 @@ fn make_plan(
             notices,
             room,
             needs,
+            locked_partitions: Vec::new(),
             wants_values,
             choices,
         });

@@ -39,8 +39,22 @@ const TPCC_SCHEMA: &str = "
 const LOCK_STOCK: &str = "SELECT s_quantity, s_data, s_dist_01 FROM stock WHERE s_i_id = $1 AND s_w_id = $2 FOR UPDATE";
 const UPDATE_STOCK: &str = "UPDATE stock SET s_quantity = 40, s_ytd = s_ytd + 5, s_order_cnt = s_order_cnt + 1, \
                             s_remote_cnt = s_remote_cnt + 0 WHERE s_i_id = $1 AND s_w_id = $2";
+const READ_STOCK: &str = "SELECT s_quantity FROM stock WHERE s_i_id = $1 AND s_w_id = $2";
+const DELETE_LINE: &str = "DELETE FROM order_line WHERE (ol_w_id, ol_d_id, ol_o_id, ol_number) = ($2, 1, 1, $1)";
 const INSERT_LINE: &str =
     "INSERT INTO order_line VALUES (1, 1, $2, $1, $1, $2, NULL, 5, 12.50, 'xxxxxxxxxxxxxxxxxxxxxxxx')";
+
+/// The same tables in nine partitions, which the statements find first in the search path.
+const TPCC_PARTITIONS: &str = "
+    CREATE SCHEMA listed;
+    CREATE TABLE listed.stock (LIKE stock INCLUDING ALL) PARTITION BY LIST (s_w_id);
+    CREATE TABLE listed.order_line (LIKE order_line INCLUDING ALL) PARTITION BY LIST (ol_w_id);
+    DO $$ BEGIN FOR w IN 1..9 LOOP
+        EXECUTE format('CREATE TABLE listed.stock_%s PARTITION OF listed.stock FOR VALUES IN (%1$s)', w);
+        EXECUTE format('CREATE TABLE listed.order_line_%s PARTITION OF listed.order_line FOR VALUES IN (%1$s)', w);
+    END LOOP; END $$;
+    INSERT INTO listed.stock SELECT * FROM stock;
+    SET search_path = listed";
 
 /// A kind of work on a cluster of so many nodes.
 pub struct Case {
@@ -58,6 +72,8 @@ enum Work {
     Transfer,
     /// A prepared statement of TPC-C with the number of its rows. All runs are in one block, which is begun and committed as text.
     InBlock(&'static str, usize),
+    /// The same on partitioned tables. These cases come last.
+    InPartitions(&'static str, usize),
     EmbeddedRead,
     EmbeddedScan,
     /// All runs in one transaction, with its commit.
@@ -84,6 +100,13 @@ pub const CASES: &[Case] = &[
     case("lock_stock_in_block", Work::InBlock(LOCK_STOCK, 1)),
     case("update_stock_in_block", Work::InBlock(UPDATE_STOCK, 0)),
     case("insert_order_line_in_block", Work::InBlock(INSERT_LINE, 0)),
+    case("read_stock_in_block", Work::InBlock(READ_STOCK, 1)),
+    case("delete_order_line_in_block", Work::InBlock(DELETE_LINE, 0)),
+    case("lock_stock_in_partition", Work::InPartitions(LOCK_STOCK, 1)),
+    case("update_stock_in_partition", Work::InPartitions(UPDATE_STOCK, 0)),
+    case("insert_order_line_in_partition", Work::InPartitions(INSERT_LINE, 0)),
+    case("read_stock_in_partition", Work::InPartitions(READ_STOCK, 1)),
+    case("delete_order_line_in_partition", Work::InPartitions(DELETE_LINE, 0)),
     Case { name: "two_ranges_on_three_nodes", nodes: 3, work: Work::Transfer },
 ];
 
@@ -99,6 +122,7 @@ pub struct Clients {
     text: String,
     /// The number of parameters of the statement that was prepared last.
     parameters: usize,
+    has_partitions: bool,
 }
 
 impl Clients {
@@ -111,7 +135,13 @@ impl Clients {
             db.execute(fill, (ROWS,)).await.unwrap();
         }
         db.batch("ANALYZE").await.unwrap();
-        Clients { db, wire: Wire::connect(cluster.listener.local_addr()).await, text: String::new(), parameters: 0 }
+        Clients {
+            db,
+            wire: Wire::connect(cluster.listener.local_addr()).await,
+            text: String::new(),
+            parameters: 0,
+            has_partitions: false,
+        }
     }
 
     /// Runs the setup of a case.
@@ -129,6 +159,12 @@ impl Clients {
             }
             Work::InBlock(sql, _) => {
                 self.db.batch(TPCC_SCHEMA).await.unwrap();
+                self.wire.prepare(case.name, sql).await;
+            }
+            Work::InPartitions(sql, _) => {
+                if !std::mem::replace(&mut self.has_partitions, true) {
+                    self.wire.query(TPCC_PARTITIONS).await;
+                }
                 self.wire.prepare(case.name, sql).await;
             }
             _ => {}
@@ -159,7 +195,7 @@ impl Clients {
                 }
                 sleep(RESOLUTION).await;
             }
-            Work::InBlock(_, rows) => {
+            Work::InBlock(_, rows) | Work::InPartitions(_, rows) => {
                 self.wire.query("BEGIN").await;
                 for run in runs {
                     assert_eq!(self.wire.execute(case.name, &[run, 1]).await, rows);
@@ -192,7 +228,11 @@ impl Clients {
                 let rows: Vec<(i64, i64, String)> = self.db.query_all("SELECT * FROM item", ()).await.unwrap();
                 assert_eq!(rows.len() as i64, ROWS);
             }
-            Work::Transfer | Work::InBlock(..) | Work::EmbeddedInserts | Work::EmbeddedUpdates => {
+            Work::Transfer
+            | Work::InBlock(..)
+            | Work::InPartitions(..)
+            | Work::EmbeddedInserts
+            | Work::EmbeddedUpdates => {
                 unreachable!("several statements")
             }
         }

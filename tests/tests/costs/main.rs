@@ -156,7 +156,12 @@ fn allocations_stay_within_their_records() {
 #[test]
 fn instructions_stay_within_their_records() {
     if has_callgrind() {
-        compare("instructions", &count_instructions());
+        let costs = count_instructions();
+        compare("instructions", &costs);
+        for (name, cost) in costs.iter().filter(|(name, _)| name.ends_with("_in_partition")) {
+            let (_, plain) = costs.iter().find(|(plain, _)| *plain == name.replace("partition", "block")).unwrap();
+            assert!(*cost <= plain * TOLERANCE, "{name}: {cost}, against {plain} without partitions");
+        }
     }
 }
 

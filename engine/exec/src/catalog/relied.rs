@@ -8,7 +8,8 @@
 //!   whole    the objects that a schema change names
 //! ```
 //! A partition that is reached through its parent counts from the moment that rows in it are locked or written
-//! ([`enter_partition`]), so the upkeep of one partition does not concern the writers of another.
+//! ([`enter_partition`]), so the upkeep of one partition does not concern the writers of another. A plan that is
+//! [narrowed](quorate_planner::plan::Narrowing) to a partition relies on it from the start.
 //!
 //! A plan may write to tables only while they are open ([`Table::closed`]).
 //!
@@ -83,6 +84,7 @@ pub(super) fn uses(plan: &Plan) -> Uses {
             uses.insert((id, Reliance::Read));
         }
     }
+    uses.extend(plan.locked_partitions.iter().map(|table| (table.0, Reliance::Lock)));
     if let PlanBody::LockTables { tables, .. } = &plan.body {
         uses.extend(tables.iter().map(|table| (table.0, Reliance::Read)));
     }
@@ -196,7 +198,9 @@ fn add_rules(uses: &mut Uses, rules: &WriteRules, with_partitions: bool) {
     uses.extend(written.map(|table| (table.id.0, Reliance::Write)));
     add_keys(uses, rules);
     let Some(routing) = &rules.routing else { return };
-    routing.leaves.iter().for_each(|leaf| add_keys(uses, &leaf.rules));
+    for leaf in &routing.leaves {
+        if leaf.is_sole { add_rules(uses, &leaf.rules, false) } else { add_keys(uses, &leaf.rules) }
+    }
     if !with_partitions {
         return;
     }

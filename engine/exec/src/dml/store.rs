@@ -77,7 +77,12 @@ impl Store<'_> {
 
     /// Whether the row routes to this partition. True if the table is not a partition.
     pub fn holds(&self, env: &Env, row: &[Value]) -> Result<bool> {
-        partition::belongs(env, self.layout.table.id, &self.rules.above, row)
+        if self.is_sole() { Ok(true) } else { partition::belongs(env, self.layout.table.id, &self.rules.above, row) }
+    }
+
+    /// See [`Leaf::is_sole`].
+    pub fn is_sole(&self) -> bool {
+        matches!(self.leaf, Some(Leaf { is_sole: true, .. }))
     }
 
     /// Writes changes whose new rows are checked and have their index values, and queues their events. On an error,
@@ -88,7 +93,7 @@ impl Store<'_> {
             return super::copy_steps::write(self, context, changes, place).await;
         }
         let (layout, rules) = (self.layout, self.rules);
-        if layout.table.partition_of.is_some() {
+        if layout.table.partition_of.is_some() && !self.is_sole() {
             boxed(|| enter_partition(context.txn, context.env, &layout.table, Reliance::Write)).await?;
         }
         if rules.locks_changed_keys && context.txn.locks_to_write() {

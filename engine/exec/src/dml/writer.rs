@@ -9,7 +9,8 @@
 //! A plain table has nothing to route, and a view nothing to store. Admitted rows are batched until code that may read
 //! them is about to run.
 //!
-//! Invariant: the caller's changes stay in the columns of the table that it names; a partition gets copies.
+//! Invariant: the caller's changes stay in the columns of the table that it names; a partition gets copies, unless it is the
+//! statement's only one and has the same columns.
 
 use super::changed_rows::changed_by_trigger;
 use super::check_option::Conditions;
@@ -123,7 +124,7 @@ impl<'r> TableWriter<'r> {
             }
         }
         let mut to = from;
-        if let (Change::Update { new, .. }, false) = (&changes[at], store.rules.above.is_empty()) {
+        if let (Change::Update { new, .. }, false) = (&changes[at], store.rules.above.is_empty() || store.is_sole()) {
             to = partition::route_again(context.env, (rules, store), new, self.is_upsert)?;
         }
         if to != from {
@@ -132,7 +133,10 @@ impl<'r> TableWriter<'r> {
                 return Ok(());
             }
         }
-        let mut copy = store.leaf.map(|leaf| partition::change_in(leaf, &changes[at], to != from));
+        let mut copy = match store.leaf {
+            Some(leaf) if is_copied(rules) => Some(partition::change_in(leaf, &changes[at], to != from)),
+            _ => None,
+        };
         if let Change::Insert(row) | Change::Update { new: row, .. } = copy.as_mut().unwrap_or(&mut changes[at]) {
             store.complete(context.env, row)?;
             if let Some(copy) = &copy {
@@ -223,10 +227,10 @@ impl<'r> TableWriter<'r> {
         }
         let (rules, first, queued) = (self.rules, std::mem::replace(&mut self.first, end), context.env.events.len());
         let changes = &mut changes[first..end];
-        if rules.routing.is_some() {
+        if is_copied(rules) {
             boxed(|| self.store_routed(context, first)).await?;
         } else if self.layout.table.plain_view().is_none() {
-            let (store, mut blamed) = (Store { layout: &self.layout, rules, leaf: None }, 0);
+            let (store, mut blamed) = (partition::store(&self.layout, rules, 0), 0);
             if record::is_recorded(context, store.layout) {
                 let (time, numbers) = (record::format::now(context.txn), Vec::from_iter(0..changes.len() as u64));
                 boxed(|| record::batch(context, store, time, changes, &numbers)).await?;
@@ -234,6 +238,10 @@ impl<'r> TableWriter<'r> {
             if let Err(error) = store.write(context, changes, &mut blamed).await {
                 self.place = first + blamed;
                 return Err(error);
+            }
+            if let (Some(leaf), false) = (store.leaf, self.actions.is_empty()) {
+                let keys = (store.rules.table.id, Some(leaf.referring.as_slice()));
+                cascade::parents_written(context.env, self.actions, keys, changes)?;
             }
         }
         if !rules.check_options.is_empty() {
@@ -282,6 +290,11 @@ impl<'r> TableWriter<'r> {
         }
         Ok(())
     }
+}
+
+/// Whether partitions get copies of the changes.
+fn is_copied(rules: &WriteRules) -> bool {
+    matches!(&rules.routing, Some(routing) if !routing.is_direct)
 }
 
 /// The refusal of a row is postponed until the rows before it are written, since their errors come first. Other errors are not.

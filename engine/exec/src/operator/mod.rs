@@ -266,7 +266,7 @@ impl State {
             Step::Probe(..) => State::Probe(Box::new(probe::Probe::new(own))),
             Step::Aggregate { .. } => State::Aggregate(Box::new(aggregate::Aggregate::new(own))),
             Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(own))),
-            Step::Distinct(_) | Step::Append | Step::SetOp(..) => State::Set(Box::new(set::Set::new(own))),
+            Step::Distinct(_) | Step::Append(_) | Step::SetOp(..) => State::Set(Box::new(set::Set::new(own))),
             Step::Recursive(_) => State::Recursive(Box::new(recursive::Recursive::new(own))),
             Step::Window(_) => State::Window(Box::new(window::WindowOperator::new(own))),
             // The cache belongs to the Apply or the join above it.

@@ -26,6 +26,8 @@ pub struct Set {
     tree: Arc<Tree>,
     inputs: Vec<Operator>,
     current: usize,
+    /// A selector has yet to choose the input.
+    is_selecting: bool,
     /// The side whose rows are only counted, until it has been read.
     right: Option<Operator>,
     /// The rest of the batch in which the table exceeded its share. It is from the right side if that is still being
@@ -65,13 +67,15 @@ impl Rule {
 impl Set {
     /// An operator that has not started.
     pub fn new(tree: Arc<Tree>) -> Set {
-        let mut inputs: Vec<Operator> = tree.inputs.iter().map(Operator::new).collect();
+        let is_selecting = matches!(tree.step, Step::Append(Some(_)));
+        let mut inputs: Vec<Operator> = tree.inputs.iter().take_while(|_| !is_selecting).map(Operator::new).collect();
         let has_right = matches!(tree.step, Step::SetOp(SetOperation::Except | SetOperation::Intersect, _));
         let right = if has_right { inputs.pop() } else { None };
         Set {
             tree,
             inputs,
             current: 0,
+            is_selecting,
             right,
             rest: Vec::new(),
             seen: table(),
@@ -115,6 +119,11 @@ impl Set {
     }
 
     async fn next_input(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        if let (Step::Append(Some(selector)), true) = (&self.tree.step, self.is_selecting) {
+            let key = context.evaluate(&selector.key, &[]).await?;
+            self.inputs = self.tree.inputs[selector.inputs_for(&key)].iter().map(Operator::new).collect();
+            self.is_selecting = false;
+        }
         while let Some(input) = self.inputs.get_mut(self.current) {
             if let Some(batch) = input.next(context).await? {
                 return Ok(Some(batch));

@@ -218,7 +218,7 @@ pub(super) fn is_repeatable(tree: &Tree) -> bool {
         Step::Limit(limit, offset, ties) => exprs.extend(of_keys(ties).chain(limit).chain(offset)),
         Step::Apply(ApplyKind::Quantified { left, .. }, _, guard) => exprs.extend(left.iter().chain(guard)),
         Step::Apply(_, _, guard) => exprs.extend(guard),
-        Step::CteScan(_) | Step::Distinct(None) | Step::Append | Step::SetOp(..) | Step::Recursive(_) => {}
+        Step::CteScan(_) | Step::Distinct(None) | Step::Append(_) | Step::SetOp(..) | Step::Recursive(_) => {}
         Step::Memoize(_) | Step::OuterValues => {}
         _ => return false,
     }

@@ -24,7 +24,7 @@ use quorate_planner::catalog::{TableId, quote_ident};
 use quorate_planner::compile;
 use quorate_planner::parser::plpgsql::Purpose;
 use quorate_planner::parser::{self, Statement, StatementKind};
-use quorate_planner::plan::{Ddl, Expr, Need, Plan, PlanBody, explain};
+use quorate_planner::plan::{Ddl, Expr, Narrowing, Need, Plan, PlanBody, explain};
 use quorate_txn::{Client, Error as TxnError, Gate, Isolation, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{RowType, Type, Value};
@@ -75,6 +75,17 @@ pub(super) struct Compiled {
     keys: Vec<(TableId, usize)>,
     /// It is the query of a cursor or loop, and runs as its rows are fetched.
     is_lazy: bool,
+    narrowing: Option<Box<Narrowing<Compiled>>>,
+}
+
+impl Compiled {
+    /// The form of the statement for the partitions that these values select.
+    fn narrowed(&self, env: &Env, values: &[Value]) -> Result<&Compiled> {
+        let Some(narrowing) = &self.narrowing else { return Ok(self) };
+        let compile = |plan| self.program.plan.room.provide(|| compiled(plan, Vec::new(), false));
+        let copy = narrowing.get((&self.program.plan, &env.facts.catalog), values, compile)?;
+        copy.map_or(Ok(self), |copy| copy.narrowed(env, values))
+    }
 }
 
 impl Drop for Planned {
@@ -127,7 +138,7 @@ pub(super) fn plan(
         if env.settings.derived().refuses_policies {
             plan.needs.refuse_policies(&env.facts.catalog)?;
         }
-        Ok((Work::Program(compiled(plan, keys, purpose)?), value))
+        Ok((Work::Program(compiled(plan, keys, matches!(purpose, Purpose::Cursor))?), value))
     })?;
     let plan = if let Work::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
     let row = plan.and_then(|plan| plan.columns.as_ref()).map(|columns| {
@@ -175,7 +186,7 @@ fn only_alone(what: &str) -> Error {
     Error::unsupported(format!("{what} cannot be executed from a function"), "Send it by itself.")
 }
 
-fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, purpose: Purpose) -> Result<Compiled> {
+fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<Compiled> {
     if matches!(&plan.body, PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::DropDatabase { .. } | Ddl::CreateDatabase { .. }))
     {
         return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, only_alone(plan.tag).message().to_owned()));
@@ -195,8 +206,10 @@ fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, purpose: Purpose) -> Result
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
         _ => Some(program.plan.tag),
     };
-    let is_lazy = is_query && matches!(purpose, Purpose::Cursor) && program.locks_lazily();
-    Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables, keys, is_lazy })
+    let is_lazy = is_query && is_cursor && program.locks_lazily();
+    let narrowing =
+        (!is_lazy && keys.is_empty()).then(|| program.plan.room.provide(|| Narrowing::of(&program.plan))).flatten();
+    Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables, keys, is_lazy, narrowing })
 }
 
 impl Planned {
@@ -257,7 +270,7 @@ pub(super) async fn run(
         memory: env.facts.memory.reserve("the rows of a routine"),
     };
     let compiled = match &planned.work {
-        Work::Program(compiled) => compiled,
+        Work::Program(compiled) => compiled.narrowed(env, &params)?,
         other => return boxed(|| run_unplanned(host, env, other)).await.map(|()| done),
     };
     let mut unused = None;

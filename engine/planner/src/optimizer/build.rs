@@ -382,7 +382,7 @@ impl Planner {
                 layout: columns.iter().map(|col| col.id).collect(),
                 order: Order::new(),
             }),
-            _ => Ok(leaf(NodeKind::Append { inputs }, columns, count)),
+            _ => Ok(leaf(NodeKind::Append { inputs, selector: None }, columns, count)),
         }
     }
 

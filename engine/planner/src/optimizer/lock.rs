@@ -241,7 +241,7 @@ fn passes_all<'n>(node: &'n mut Node, reads_all: bool, scans: &mut Vec<&'n mut S
                 }
                 open.push(input);
             }
-            NodeKind::Append { inputs } => open.extend(inputs),
+            NodeKind::Append { inputs, .. } => open.extend(inputs),
             NodeKind::Sort { input, .. } => {
                 needs_point = true;
                 open.push(input);

@@ -134,7 +134,20 @@ pub(crate) fn optimize(
     let wants_values = planner.indexes.wants_values;
     let choices = std::sync::Arc::new(std::mem::take(&mut planner.estimator).into_choices(planner.fired));
     let (init, ctes) = planner.finish();
-    Ok(Plan { body, init, ctes, columns, parameters, tag, notices, room, needs, wants_values, choices })
+    Ok(Plan {
+        body,
+        init,
+        ctes,
+        columns,
+        parameters,
+        tag,
+        notices,
+        room,
+        needs,
+        locked_partitions: Vec::new(),
+        wants_values,
+        choices,
+    })
 }
 
 impl Planner {

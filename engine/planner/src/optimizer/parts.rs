@@ -37,6 +37,7 @@ impl Planner {
                 notices: Vec::new(),
                 room: self.room,
                 needs: Needs::default(),
+                locked_partitions: Vec::new(),
             };
             parts.push(Part { plan: Arc::new(plan), cte, init: self.init.len() });
         }

@@ -91,12 +91,12 @@ impl Planner {
             for side in [left, right] {
                 match side.kind {
                     // A long chain is nested to the left: its list is taken over, not copied.
-                    NodeKind::Append { inputs: more } if inputs.is_empty() => inputs = more,
-                    NodeKind::Append { inputs: more } => inputs.extend(more),
+                    NodeKind::Append { inputs: more, selector: None } if inputs.is_empty() => inputs = more,
+                    NodeKind::Append { inputs: more, selector: None } => inputs.extend(more),
                     _ => inputs.push(side),
                 }
             }
-            return Ok(leaf(NodeKind::Append { inputs }, &columns, rows));
+            return Ok(leaf(NodeKind::Append { inputs, selector: None }, &columns, rows));
         }
         let kind = NodeKind::SetOp { operation, all, left: Box::new(left), right: Box::new(right) };
         Ok(leaf(kind, &columns, rows))

@@ -97,7 +97,7 @@ pub struct RowMark {
 }
 
 /// A table or partition that stores rows of a [`RowMark`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct MarkedLeaf {
     /// The locking read by primary key; it has no spans.
     pub scan: Scan,

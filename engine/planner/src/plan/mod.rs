@@ -19,7 +19,7 @@
 //!   their properties       equality.rs, implication.rs, safety.rs, volatility.rs
 //!   changes                dml.rs, rules.rs, partition.rs, ddl.rs, domain.rs, routine.rs
 //!   access                 needs.rs (privileges), security.rs (policies)
-//!   about a plan           choices.rs (rules and statistics), cost.rs, explain/
+//!   about a plan           choices.rs (rules and statistics), cost.rs, narrow.rs (its copies for single partitions), explain/
 //! ```
 //!
 //! Invariant: expressions in a plan contain no subqueries and no names; every cast is explicit.
@@ -43,6 +43,7 @@ pub mod height;
 pub mod implication;
 mod lock;
 pub mod logical;
+mod narrow;
 pub mod nearest;
 pub mod needs;
 pub mod node;
@@ -69,6 +70,7 @@ pub use function::{
     AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,
 };
 pub use lock::{Lock, LockRows, MarkedLeaf, Recheck, RecheckAction, RecheckStep, RecheckValue, RowMark};
+pub use narrow::Narrowing;
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Node, NodeKind, Scan, SetOperation};
 pub use operator::{CompareOp, Operator};
@@ -105,6 +107,8 @@ pub struct Plan {
     pub room: Room,
     /// The rights that a role needs to run it.
     pub needs: Needs,
+    /// The partitions in which it locks rows, and the tables above them, if they are known before it runs.
+    pub locked_partitions: Vec<TableId>,
     /// An index might serve it if the values of its parameters were known: each execution is worth a plan of its own.
     pub wants_values: bool,
     /// The rules and statistics that it was made with.

@@ -70,6 +70,17 @@ pub enum Need {
     Call { is_volatile: bool },
 }
 
+impl Need {
+    /// No right is needed on a partition that is read through its parent, but the plan relies on its descriptor.
+    pub(crate) fn partition(table: TableId) -> Need {
+        Need::Object { class: ObjectClass::Table, id: table.0, rights: Rights::NONE, any: false }
+    }
+
+    pub(crate) fn is_partition(&self) -> bool {
+        matches!(self, Need::Object { id, .. } if *self == Need::partition(TableId(*id)))
+    }
+}
+
 /// All privileges that a plan needs.
 #[derive(Debug, Default)]
 pub struct Needs {
@@ -158,6 +169,12 @@ impl Needs {
     pub fn forget_rows(&mut self) {
         self.list.retain(|need| !matches!(need, Need::Rows { .. }) && need.executed().is_none());
         self.in_views.clear();
+    }
+
+    /// Removes the [partitions](Need::partition).
+    pub(crate) fn forget_partitions(&mut self) {
+        self.list.retain(|need| !need.is_partition());
+        self.list.shrink_to_fit();
     }
 
     /// Removes the needs on the functions of expressions that the catalog keeps, and unless `keeps_own` on all others too.

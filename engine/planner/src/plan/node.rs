@@ -9,6 +9,7 @@
 use super::expr::{AggregateCall, Expr, SortKey};
 use super::function::TableFunction;
 use super::lock::{Lock, LockRows};
+use super::partition::Selector;
 use super::window::Window;
 use crate::catalog::{IndexId, Table, VirtualTable};
 use quorate_base::LockWait;
@@ -188,6 +189,8 @@ pub enum NodeKind {
     Append {
         /// Inputs of one row type.
         inputs: Vec<Node>,
+        /// Set if the inputs are partitions, of which one at most is read.
+        selector: Option<Box<Selector>>,
     },
     /// UNION, EXCEPT or INTERSECT.
     SetOp {

@@ -3,7 +3,9 @@
 use super::ddl::{AlterAction, CreateTable};
 use super::{Expr, WriteRules};
 use crate::catalog::{Index, IndexId, Partitioning, Table, TableId};
+use quorate_types::Value;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// A partitioned table with its key.
@@ -18,11 +20,31 @@ pub struct Split {
 /// For each partitioned table that a statement reads: its key over its own rows, and its partitions in order.
 pub type Splits = BTreeMap<TableId, Arc<(Split, Vec<Arc<Table>>)>>;
 
+/// The look-up that finds the only input of an Append that can have rows, for a query that gives the whole partition key.
+#[derive(Clone, Debug)]
+pub struct Selector {
+    pub table: TableId,
+    pub partitioning: Arc<Partitioning>,
+    /// The values of the key, which read no row.
+    pub key: Vec<Expr>,
+    /// For each partition, its place among the inputs and whether it is behind a gate; `None` if constants exclude it.
+    pub inputs: Arc<[Option<(usize, bool)>]>,
+}
+
+impl Selector {
+    /// The places of the inputs that can have rows with this key: one, or none.
+    pub fn inputs_for(&self, key: &[Value]) -> Range<usize> {
+        self.partitioning.route(key).and_then(|place| self.inputs[place]).map_or(0..0, |(input, _)| input..input + 1)
+    }
+}
+
 /// The routing from a partitioned table that a statement changes to the tables that store its rows.
 #[derive(Debug)]
 pub struct Routing {
     pub root: Route,
     pub leaves: Vec<Leaf>,
+    /// There is a [sole](Leaf::is_sole) partition with the table's order of columns and no triggers, so rows need no copies.
+    pub is_direct: bool,
 }
 
 /// One step of a [`Routing`].
@@ -35,9 +57,11 @@ pub enum Route {
 }
 
 /// A partition that stores rows.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Leaf {
     pub rules: WriteRules,
+    /// Every row of the statement belongs here, and the statement relies on the partition from its start.
+    pub is_sole: bool,
     /// The ids of the foreign keys that point to it, or to a table between it and the statement's. To those, a row that moves is
     /// deleted; to the others it is updated.
     pub referring: Vec<u32>,

@@ -27,7 +27,7 @@ macro_rules! inputs_of {
             NodeKind::Memoize { input, pass, .. } => {
                 std::iter::once(input).chain(pass).map(|node| &$($mut)? **node).collect()
             }
-            NodeKind::Append { inputs } => inputs.$iter().collect(),
+            NodeKind::Append { inputs, .. } => inputs.$iter().collect(),
             _ => Vec::new(),
         }
     };

@@ -5,6 +5,7 @@
 //!                                 ├─ some do ─► class of the values              the plan kept for that class, or a new one
 //!                                 └─ they decide whether an index may be used    a plan for this execution alone
 //! ```
+//! A kept plan has a copy for each partition that values select ([`quorate_planner::plan::Narrowing`]).
 //! A kept plan serves while the catalog, the search path, the options and the statistics of its tables stay the same.
 //!
 //! Invariant: EXPLAIN takes the same path, so it shows the plan that runs.
@@ -65,10 +66,27 @@ impl Session {
             return self.plan_again(prepared, Values::Exact(values)).map(Arc::new);
         }
         if !plan.choices.has_classes() {
-            return Ok(planned);
+            return if planned.narrowing.is_none() { Ok(planned) } else { self.narrowed(&planned, values) };
         }
         let class = plan.choices.class(&self.evaluator(values)?);
-        self.kept_plan(prepared, Some(class), Values::Typical(values))
+        self.narrowed(&self.kept_plan(prepared, Some(class), Values::Typical(values))?, values)
+    }
+
+    /// The copy of a plan for the partitions that the values select, or else the plan itself.
+    fn narrowed(&self, mut planned: &Arc<Planned>, values: &[Value]) -> Result<Arc<Planned>, Error> {
+        while let Some(narrowing) = &planned.narrowing {
+            let compile = |plan| {
+                let copy = self.planned(plan, planned.basis.clone())?;
+                // The copies outlive this statement, and together are about as large as their plan.
+                copy.program.footprint.release();
+                Ok(Arc::new(copy))
+            };
+            match narrowing.get((&planned.program.plan, self.view()?), values, compile)? {
+                Some(copy) => planned = copy,
+                None => break,
+            }
+        }
+        Ok(planned.clone())
     }
 
     /// The plan of a statement for the catalog of the open transaction, made without values.

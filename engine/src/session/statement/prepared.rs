@@ -24,7 +24,7 @@ use quorate_exec::{Program, SessionLists};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{Basis, CatalogView, SearchPath, TableId};
 use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
-use quorate_planner::plan::{OutputColumn, Plan};
+use quorate_planner::plan::{Narrowing, OutputColumn, Plan};
 use quorate_planner::{compile, optimizer};
 use quorate_txn::{Gate, Isolation};
 use quorate_types::{Type, Value, stable};
@@ -85,6 +85,8 @@ pub(in crate::session) struct Planned {
     pub reads_lists: bool,
     /// A closed table that the plan writes to.
     pub closed: Option<TableId>,
+    /// Its copies for single partitions.
+    pub narrowing: Option<Box<Narrowing<Arc<Planned>>>>,
 }
 
 impl std::fmt::Debug for Prepared {
@@ -324,6 +326,7 @@ impl Session {
         let (gates, reads_lists) = (gates(&program.plan), SessionLists::are_read_by(&program.plan));
         Ok(Planned {
             class: None,
+            narrowing: Narrowing::of(&program.plan),
             gates,
             reads_lists,
             basis,

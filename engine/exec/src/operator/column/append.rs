@@ -10,6 +10,7 @@ use crate::program::{Step, Tree};
 use crate::pushdown::Demand;
 use quorate_types::error::Result;
 use std::collections::VecDeque;
+use std::ops::Range;
 
 /// The inputs that start early, for each other node and at most.
 const EARLY_PER_NODE: usize = 4;
@@ -20,8 +21,8 @@ const MAX_EARLY: usize = 128;
 pub(super) struct Append {
     /// The first is being read.
     open: VecDeque<ColumnOperator>,
-    /// The number of inputs that have been opened, or left out by the gate.
-    begun: usize,
+    /// The places of the inputs that are still to be opened, from the first call on.
+    waiting: Option<Range<usize>>,
     /// Whether a chunk of the first input was asked for.
     is_reading: bool,
     pub(super) key_filters: Vec<(usize, KeyFilter)>,
@@ -80,10 +81,16 @@ impl Append {
 
     /// Makes the operators of further inputs, until `count` are open.
     async fn open(&mut self, count: usize, (tree, needed): (&Tree, &[bool]), context: &mut Context<'_>) -> Result<()> {
+        let waiting = match (&mut self.waiting, &tree.step) {
+            (Some(waiting), _) => waiting,
+            (none, Step::Append(Some(selector))) => {
+                none.insert(selector.inputs_for(&context.evaluate(&selector.key, &[]).await?))
+            }
+            (none, _) => none.insert(0..tree.inputs.len()),
+        };
         while self.open.len() < count
-            && let Some(input) = tree.inputs.get(self.begun)
+            && let Some(input) = waiting.next().map(|place| &tree.inputs[place])
         {
-            self.begun += 1;
             if let Step::Gate(condition) = &tree.step
                 && !context.holds(condition, &[]).await?
             {

@@ -102,7 +102,7 @@ impl ColumnOperator {
             _ if !tree.suitability.runs_in_columns() => State::Rows(Operator::by_rows(tree)),
             Step::Scan(..) => State::Scan(Box::new(scan::ColumnScan::new(tree))),
             Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(tree, &needed))),
-            Step::Append | Step::Gate(_) => State::Append(Box::default()),
+            Step::Append(_) | Step::Gate(_) => State::Append(Box::default()),
             Step::HashJoin { .. } => State::Join(Box::new(join::Join::new(tree, &needed))),
             Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(tree, &needed))),
             Step::Aggregate { .. } | Step::Distinct(_) => State::Aggregate(Box::new(aggregate::Aggregate::new(tree))),

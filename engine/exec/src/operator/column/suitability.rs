@@ -30,7 +30,7 @@ impl Suitability {
                 Step::Scan(scan, layout) => {
                     scan.suits_columns(rows) && (layout.is_primary || layout.covering.is_some())
                 }
-                Step::Filter(_) | Step::Gate(_) | Step::Project(_) | Step::Distinct(None) | Step::Append => {
+                Step::Filter(_) | Step::Gate(_) | Step::Project(_) | Step::Distinct(None) | Step::Append(_) => {
                     takes_columns
                 }
                 // Every field is named: a new one may change which rows come out.
@@ -81,7 +81,9 @@ fn has_no_effects(step: &Step) -> bool {
         }
         Step::Sort(keys, ..) => are_pure(keys.iter().map(|key| &key.expr)),
         Step::Distinct(on) => are_pure(on.iter().flatten()),
-        Step::Limit(..) | Step::Append | Step::SetOp(..) | Step::CteScan(_) | Step::Apply(..) | Step::Probe(..) => true,
+        Step::Limit(..) | Step::Append(_) | Step::SetOp(..) | Step::CteScan(_) | Step::Apply(..) | Step::Probe(..) => {
+            true
+        }
         Step::Memoize(_) | Step::OuterValues => true,
         _ => false,
     }

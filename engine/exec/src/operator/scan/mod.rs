@@ -200,7 +200,10 @@ impl ScanOperator {
             }
             self.width = self.width.min(self.left.map_or(BATCH, |left| left as usize));
         }
-        if scan.lock.is_some() && scan.table.partition_of.is_some() {
+        if scan.lock.is_some()
+            && scan.table.partition_of.is_some()
+            && !context.program.plan.locked_partitions.contains(&scan.table.id)
+        {
             boxed(|| enter_partition(context.txn, context.env, &scan.table, Reliance::Lock)).await?;
         }
         self.is_on_demand = context.env.row_by_row && !scan.is_point && scan.lock.is_some_and(|lock| lock.must_hold);

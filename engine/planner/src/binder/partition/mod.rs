@@ -14,7 +14,6 @@ mod create;
 use super::dml::rules::Writes;
 use super::scope::ScopeTable;
 use super::{BindContext, Binder, Bound};
-use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{CatalogView, DatabaseId, IndexId, KeyOrder, SearchPath, Stored, Table};
 use crate::plan::logical::{Query, Rel};
 use crate::plan::partition::{Leaf, Route, Routing, Split, Splits};
@@ -125,8 +124,7 @@ impl Binder<'_> {
         let (catalog, mut splits) = (self.context.catalog, Splits::new());
         for table in named.values().flat_map(|table| catalog.partition_tree(table)) {
             interrupt::spend(table.columns.len())?;
-            // No right is needed on a partition, but the plan relies on its descriptor.
-            self.need(Need::Object { class: ObjectClass::Table, id: table.id.0, rights: Rights::NONE, any: false });
+            self.need(Need::partition(table.id));
             if table.partitioning.is_some() {
                 splits.insert(
                     table.id,
@@ -182,7 +180,7 @@ impl Binder<'_> {
         let mut leaves = Vec::new();
         let indexes: Vec<_> = table.all_indexes().map(|index| (index.id, index.id)).collect();
         let root = self.route(table, table, (writes, indexes), &mut leaves)?;
-        Ok(Some(Arc::new(Routing { root, leaves })))
+        Ok(Some(Arc::new(Routing { root, leaves, is_direct: false })))
     }
 
     fn route(
@@ -198,7 +196,8 @@ impl Binder<'_> {
             let places = table.places_in(target);
             let between = catalog.ancestors(table).take_while(|above| above.id != target.id);
             let referring = between.chain([table]).flat_map(|it| &it.referenced_by).map(|it| it.foreign_key).collect();
-            leaves.push(Leaf { rules: self.leaf_rules(target, table, writes, &places)?, referring, places, indexes });
+            let rules = self.leaf_rules(target, table, writes, &places)?;
+            leaves.push(Leaf { rules, is_sole: false, referring, places, indexes });
             return Ok(Route::Leaf(leaves.len() - 1));
         }
         let mut ways = Vec::new();

@@ -5,7 +5,8 @@
 //!                                  └─ Filter '2027-01-01' > $1 ── Scan of events_2026
 //! ```
 //! A gate reads no row, so it is evaluated once for each run, whether its values are parameters or come from a join. Constants
-//! decide here, and leave no trace in the plan.
+//! decide here, and leave no trace in the plan. If the conditions give the whole key, a [`Selector`] finds the partition, and the gates
+//! of the others are not evaluated.
 
 use super::TableSource;
 use super::access::{self, Order};
@@ -13,7 +14,7 @@ use super::prune::Pruner;
 use crate::catalog::{PartitionStrategy, Table};
 use crate::optimizer::build::{Built, Planner, Want, leaf};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::partition::Split;
+use crate::plan::partition::{Selector, Split};
 use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, JoinKind, Node, NodeKind};
 use quorate_types::Value;
@@ -44,11 +45,13 @@ impl Planner {
         let prunes = self.options.optimizer && split.partitioning.follows_comparisons();
         let pruner = Pruner::new(split, &source.columns, if prunes { &own[..] } else { &[] });
         let (mut inputs, mut are_ordered, mut rows) = (Vec::new(), true, 0.0);
-        for (partition, listed) in partitions.iter().zip(split.partitioning.partitions()) {
+        let mut places = vec![None; partitions.len()];
+        for ((partition, listed), place) in partitions.iter().zip(split.partitioning.partitions()).zip(&mut places) {
             let gate = pruner.gate(&listed.bound)?;
             if gate == Expr::bool(false) {
                 continue;
             }
+            *place = Some((inputs.len(), gate != Expr::bool(true)));
             let rel = self.partition(&source, partition, &own);
             let built = self.build(rel, Vec::new(), &below)?;
             let built = self.first_nearest(built, &below.order, None)?;
@@ -63,12 +66,22 @@ impl Planner {
             }
             inputs.push(node);
         }
-        let direction = direction(split, &source.columns, &below.order).or((inputs.len() < 2).then_some(false));
+        let mut selector = None;
+        if let Some(key) = pruner.whole_key() {
+            let key = key.into_iter().map(|value| self.slots(value, &[])).collect::<Result<_>>()?;
+            let (table, partitioning) = (split.table.id, split.partitioning.clone());
+            selector = Some(Box::new(Selector { table, partitioning, key, inputs: places.into() }));
+        }
+        let reads_one = inputs.len() < 2 || selector.is_some();
+        let direction = if reads_one { Some(false) } else { direction(split, &source.columns, &below.order) };
         if direction == Some(true) {
             inputs.reverse();
         }
-        let kind =
-            if inputs.is_empty() { NodeKind::Values { rows: Vec::new().into() } } else { NodeKind::Append { inputs } };
+        let kind = if inputs.is_empty() {
+            NodeKind::Values { rows: Vec::new().into() }
+        } else {
+            NodeKind::Append { inputs, selector }
+        };
         let mut built = leaf(kind, &columns, f64::max(rows, 1.0));
         if are_ordered && direction.is_some() {
             built.order = below.order;

@@ -126,6 +126,12 @@ impl<'s> Pruner<'s> {
         self.all_of(&self.tests, bound)
     }
 
+    /// The values to which the conditions fix all columns of the key, if a row is routed by the same ones.
+    pub(super) fn whole_key(&self) -> Option<Vec<Expr>> {
+        let is_collated = self.split.partitioning.keys.iter().any(|key| key.order.is_some());
+        (0..self.split.keys.len()).map(|key| self.equal_value(&self.tests, key).filter(|_| !is_collated)).collect()
+    }
+
     fn all_of(&self, tests: &[Test], bound: &PartitionBound) -> Result<Expr> {
         let mut gates = tests.iter().map(|test| self.of_test(test, bound)).collect::<Result<Vec<Expr>>>()?;
         if let PartitionBound::Hash { modulus, remainder } = bound
@@ -137,7 +143,7 @@ impl<'s> Pruner<'s> {
         Ok(joined(gates, false))
     }
 
-    /// The value that the tests give to a column of the key, if it is hashed like the column's own.
+    /// The value that the tests give to a column of the key, if it is hashed and encoded like the column's own.
     fn equal_value(&self, tests: &[Test], wanted: usize) -> Option<Expr> {
         tests.iter().find_map(|test| match test {
             Test::Compare { key, op: CompareOp::Eq, value, is_array: false } if *key == wanted => {

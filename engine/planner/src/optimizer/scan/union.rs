@@ -58,7 +58,7 @@ impl Planner {
             inputs.push(self.project_to(built, &columns)?.node);
         }
         let rows = inputs.iter().map(|input| input.rows).sum();
-        Ok(Some(leaf(NodeKind::Append { inputs }, &columns, rows)))
+        Ok(Some(leaf(NodeKind::Append { inputs, selector: None }, &columns, rows)))
     }
 
     /// The paths and conditions of the scans for the OR at index `at`, if an index serves each alternative.

@@ -1,0 +1,372 @@
+//! The copies of a plan for single partitions.
+//!
+//! ```text
+//!   UPDATE stock ... WHERE w = $1           for $1 = 2
+//!
+//!   Update, routed to all partitions        Update, routed to stock_2
+//!   └ Append ─┬ gate ── Scan of stock_1     └ Scan of stock_2
+//!             └ gate ── Scan of stock_2
+//! ```
+//! If parameters give the partition key of all that a statement reads and writes, its partitions are known before it runs. It then
+//! runs a copy of its plan that has only these: it relies on no other partition, passes no other gate, and routes no row. So it costs
+//! nearly the same as on a plain table. A copy is made when it is first needed, from an outline of the plan without the inputs of
+//! its Appends. A copy for a partition that has partitions may be narrowed again.
+//!
+//! Invariant: a copy gives the same result as its plan, for the values that select it.
+
+use super::implication::{Constants, comparable};
+use super::logical::collect_columns;
+use super::partition::{Leaf, Route, Routing, Selector};
+use super::rules::ViewCondition;
+use super::{Expr, LockRows, Need, Node, NodeKind, Plan, PlanBody, RowMark, WriteRules};
+use crate::catalog::{CatalogView, Partitioning, TableId};
+use quorate_types::error::Result;
+use quorate_types::{TypeContext, Value, cast};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
+
+/// The copies of one plan, each in the form `T` in which it runs.
+pub struct Narrowing<T> {
+    outline: Outline,
+    /// By the partition of the first key.
+    copies: Box<[OnceLock<Box<Narrowed<T>>>]>,
+}
+
+struct Narrowed<T> {
+    /// The partitions of the other keys. They are the same each time if the tables are partitioned alike.
+    others: Vec<usize>,
+    /// `None` if these partitions allow no copy.
+    plan: Option<T>,
+}
+
+/// A plan without its partitions.
+struct Outline {
+    plan: Plan,
+    /// One for each Append with a selector, in the order of [`walk`], and then that of the table that gets new rows.
+    keys: Vec<Key>,
+}
+
+/// A partition key that parameters and literals give.
+struct Key {
+    table: TableId,
+    partitioning: Arc<Partitioning>,
+    values: Vec<Expr>,
+}
+
+impl<T> Narrowing<T> {
+    /// `None` unless parameters decide about all partitions of the plan.
+    pub fn of(plan: &Plan) -> Option<Box<Narrowing<T>>> {
+        let outline = Outline::of(plan)?;
+        let copies = outline.keys[0].partitioning.partitions().iter().map(|_| OnceLock::new()).collect();
+        Some(Box::new(Narrowing { outline, copies }))
+    }
+
+    /// The copy of `plan` for these values of its parameters, if there can be one. `compile` is called for a new one.
+    ///
+    /// # Errors
+    /// Those of `compile`.
+    pub fn get(
+        &self,
+        (plan, catalog): (&Plan, &CatalogView),
+        values: &[Value],
+        compile: impl FnOnce(Plan) -> Result<T>,
+    ) -> Result<Option<&T>> {
+        let Some((first, others)) = self.outline.places(values) else { return Ok(None) };
+        let copy = match self.copies[first].get() {
+            Some(known) => known,
+            None => {
+                let places = [&[first], &others[..]].concat();
+                let plan = plan.room.provide(|| self.outline.fill(plan, catalog, &places)).map(compile).transpose()?;
+                self.copies[first].get_or_init(|| Box::new(Narrowed { others: others.clone(), plan }))
+            }
+        };
+        Ok(if copy.others == others { copy.plan.as_ref() } else { None })
+    }
+}
+
+impl Outline {
+    fn of(plan: &Plan) -> Option<Outline> {
+        let (rules, set) = match &plan.body {
+            PlanBody::Query(_) => (None, &[][..]),
+            PlanBody::Insert(insert) => {
+                let update = insert.on_conflict.as_ref().and_then(|clause| clause.update.as_ref());
+                (Some(&insert.rules), update.map_or(&[][..], |update| &update.set))
+            }
+            PlanBody::Update(update) => (Some(&update.rules), &update.set[..]),
+            PlanBody::Delete(delete) => (Some(&delete.rules), &[][..]),
+            _ => return None,
+        };
+        let routing = rules.and_then(|rules| rules.routing.as_ref());
+        let has_partitions = routing.is_some() || plan.needs.iter().any(Need::is_partition);
+        if !has_partitions || plan.wants_values || rules.is_some_and(|rules| !keeps_partitions(rules, set)) {
+            return None;
+        }
+        let mut keys = Vec::new();
+        for node in walk(plan) {
+            match &node.kind {
+                NodeKind::Append { selector: Some(selector), .. } => {
+                    keys.push(Key::of(selector.table, &selector.partitioning, selector.key.iter().cloned().map(Some))?);
+                }
+                NodeKind::Scan(scan) | NodeKind::LookupJoin { scan, .. } if scan.table.partition_of.is_some() => {
+                    return None;
+                }
+                // It may stand for a partitioned table of which constants have left nothing.
+                NodeKind::Values { rows } if rows.is_empty() => return None,
+                NodeKind::LockRows { locking, .. } if locking.recheck.is_some() => return None,
+                _ => {}
+            }
+        }
+        if let (PlanBody::Insert(insert), Some(Route::Split(split, _))) = (&plan.body, routing.map(|it| &it.root)) {
+            let values = split.keys.iter().map(|key| in_all_rows(&insert.source, key));
+            keys.push(Key::of(split.table.id, &split.partitioning, values)?);
+        }
+        if keys.is_empty() {
+            return None;
+        }
+        let mut plan = plan.clone();
+        plan.needs.forget_partitions();
+        walk_mut(&mut plan, &mut |node| {
+            if let NodeKind::Append { inputs, selector: Some(_) } = &mut node.kind {
+                *inputs = Vec::new();
+            }
+            Some(())
+        });
+        Some(Outline { plan, keys })
+    }
+
+    /// The partitions of the first key and of the others; `None` if one has none.
+    fn places(&self, values: &[Value]) -> Option<(usize, Vec<usize>)> {
+        let mut others = Vec::new();
+        for key in &self.keys[1..] {
+            others.push(key.place(values)?);
+        }
+        Some((self.keys[0].place(values)?, others))
+    }
+
+    /// The copy of `whole` for one partition of each key.
+    fn fill(&self, whole: &Plan, catalog: &CatalogView, places: &[usize]) -> Option<Plan> {
+        let (mut plan, mut chosen) = (self.plan.clone(), Vec::new());
+        let appends = walk(whole).into_iter().filter_map(|node| match &node.kind {
+            NodeKind::Append { inputs, selector: Some(selector) } => Some((inputs, selector)),
+            _ => None,
+        });
+        for ((inputs, selector), place) in appends.zip(places) {
+            let input = input_of(inputs, selector, *place)?;
+            let partition = catalog.table(selector.partitioning.partitions()[*place].table)?;
+            let lineage = Vec::from_iter(catalog.ancestors(partition).chain([partition]).map(|table| table.id));
+            let below = catalog.partition_tree(partition).into_iter().map(|table| table.id);
+            lineage.iter().copied().chain(below).for_each(|table| plan.needs.add(Need::partition(table)));
+            if partition.partitioning.is_none() && locks_in_scan(input) {
+                plan.locked_partitions.extend(lineage);
+            }
+            chosen.push(input);
+        }
+        // A row of a table belongs to one partition only if all keys of that table agree.
+        let place_in = |table: TableId| {
+            let mut own = self.keys.iter().zip(places).filter(|(key, _)| key.table == table).map(|(_, place)| *place);
+            own.next().filter(|first| own.all(|other| other == *first))
+        };
+        let mut chosen = chosen.into_iter();
+        walk_mut(&mut plan, &mut |node| {
+            match &mut node.kind {
+                NodeKind::Append { selector: Some(_), .. } => *node = chosen.next()?.clone(),
+                NodeKind::LockRows { locking, .. } => *locking = Arc::new(narrow_marks(locking, &place_in)?),
+                _ => {}
+            }
+            Some(())
+        })?;
+        let rules = match &mut plan.body {
+            PlanBody::Insert(insert) => Some(&mut insert.rules),
+            PlanBody::Update(update) => Some(&mut update.rules),
+            PlanBody::Delete(delete) => Some(&mut delete.rules),
+            _ => None,
+        };
+        if let Some(rules) = rules
+            && let Some(routing) = &rules.routing
+        {
+            let routing = Some(Arc::new(narrow_routing(routing, rules.table.columns.len(), &place_in)?));
+            *rules = Arc::new(WriteRules { routing, ..WriteRules::clone(rules) });
+        }
+        Some(plan)
+    }
+}
+
+impl Key {
+    fn of(table: TableId, partitioning: &Arc<Partitioning>, values: impl Iterator<Item = Option<Expr>>) -> Option<Key> {
+        let values = values.map(|value| as_given(comparable(&value?, Constants::Given(&[])))).collect::<Option<_>>()?;
+        Some(Key { table, partitioning: partitioning.clone(), values })
+    }
+
+    fn place(&self, parameters: &[Value]) -> Option<usize> {
+        if let [only] = &self.values[..] {
+            return self.partitioning.route(std::slice::from_ref(&*value_of(only, parameters)?));
+        }
+        let values = self.values.iter().map(|value| value_of(value, parameters).map(Cow::into_owned));
+        self.partitioning.route(&values.collect::<Option<Vec<Value>>>()?)
+    }
+}
+
+/// An expression in the form that [`value_of`] computes. Integers of all widths are routed alike.
+fn as_given(expr: Expr) -> Option<Expr> {
+    match expr {
+        Expr::Parameter { .. } | Expr::Literal { .. } => Some(expr),
+        Expr::Cast { input, to, .. } if input.ty().is_integer() && to.is_integer() => as_given(*input),
+        Expr::Cast { input, to, kind } if input.ty().is_string() && to.is_string() => {
+            Some(Expr::Cast { input: Box::new(as_given(*input)?), to, kind })
+        }
+        _ => None,
+    }
+}
+
+/// `None` if a cast fails, which the whole plan then reports.
+fn value_of<'v>(expr: &'v Expr, parameters: &'v [Value]) -> Option<Cow<'v, Value>> {
+    match expr {
+        Expr::Parameter { index, .. } => parameters.get(*index).map(Cow::Borrowed),
+        Expr::Cast { input, to, kind } => {
+            cast(&*value_of(input, parameters)?, input.ty(), to, *kind, &TypeContext::default()).ok().map(Cow::Owned)
+        }
+        other => other.as_literal().map(Cow::Borrowed),
+    }
+}
+
+/// The value of an expression over the rows of VALUES, if it has the same text for all of them.
+fn in_all_rows(rows: &Node, expr: &Expr) -> Option<Expr> {
+    match (expr, &rows.kind) {
+        (Expr::Column { slot, .. }, NodeKind::Project { input, exprs }) => in_all_rows(input, &exprs[*slot]),
+        (Expr::Column { slot, .. }, NodeKind::Values { rows }) => rows
+            .first()
+            .map(|first| &first[*slot])
+            .filter(|first| rows.iter().all(|row| row[*slot] == **first))
+            .cloned(),
+        (Expr::Cast { input, to, kind }, _) => {
+            Some(Expr::Cast { input: Box::new(in_all_rows(rows, input)?), to: to.clone(), kind: *kind })
+        }
+        (Expr::Parameter { .. } | Expr::Literal { .. }, _) => Some(expr.clone()),
+        _ => None,
+    }
+}
+
+/// Whether a change leaves each row in the partition of its key, and its checks read no tables.
+fn keeps_partitions(rules: &WriteRules, set: &[(usize, Expr)]) -> bool {
+    let options = rules.check_options.iter().map(|check| &check.condition);
+    if !options
+        .chain(rules.policies.iter().map(|check| &check.condition))
+        .all(|it| matches!(it, ViewCondition::Plain(_)))
+    {
+        return false;
+    }
+    let Some(routing) = &rules.routing else { return true };
+    let (mut splits, mut routes) = (Vec::from_iter(&rules.above), vec![&routing.root]);
+    while let Some(route) = routes.pop() {
+        if let Route::Split(split, ways) = route {
+            splits.push(split);
+            routes.extend(ways);
+        }
+    }
+    let mut placing = BTreeSet::new();
+    splits.iter().flat_map(|split| &split.keys).for_each(|key| collect_columns(key, &mut placing));
+    !rules.has_triggers_before() && set.iter().all(|(place, _)| !placing.contains(place))
+}
+
+/// The input of an Append for a partition, without its gate.
+fn input_of<'n>(inputs: &'n [Node], selector: &Selector, place: usize) -> Option<&'n Node> {
+    let (at, has_gate) = selector.inputs[place]?;
+    match &inputs[at].kind {
+        NodeKind::Filter { input, .. } if has_gate => Some(input),
+        _ => Some(&inputs[at]),
+    }
+}
+
+fn locks_in_scan(node: &Node) -> bool {
+    matches!(&node.kind, NodeKind::Scan(scan) if scan.lock.is_some()) || node.inputs().into_iter().any(locks_in_scan)
+}
+
+fn narrow_marks(locking: &LockRows, place_in: &dyn Fn(TableId) -> Option<usize>) -> Option<LockRows> {
+    let mark = |mark: &RowMark| {
+        let (route, leaves) = narrow_route(&mark.route, &mark.leaves, place_in)?;
+        Some(RowMark { alias: mark.alias.clone(), lock: mark.lock, witness: mark.witness, route, leaves })
+    };
+    let (condition, limit) = (locking.condition.clone(), locking.limit.clone());
+    let marks = locking.marks.iter().map(mark).collect::<Option<_>>()?;
+    Some(LockRows { marks, condition, limit, is_ordered: locking.is_ordered, recheck: None })
+}
+
+/// `width` is the number of columns of the table that the statement names.
+fn narrow_routing(routing: &Routing, width: usize, place_in: &dyn Fn(TableId) -> Option<usize>) -> Option<Routing> {
+    let (root, mut leaves) = narrow_route(&routing.root, &routing.leaves, place_in)?;
+    let mut is_direct = false;
+    if let (Route::Leaf(_), [Leaf { is_sole, places, rules, .. }]) = (&root, &mut leaves[..]) {
+        *is_sole = true;
+        is_direct = rules.triggers.is_none() && places.iter().copied().eq((0..width).map(Some));
+    }
+    Some(Routing { root, leaves, is_direct })
+}
+
+/// The route after its first step, with the leaves that it still reaches.
+fn narrow_route<L: Clone>(
+    route: &Route,
+    leaves: &[L],
+    place_in: &dyn Fn(TableId) -> Option<usize>,
+) -> Option<(Route, Vec<L>)> {
+    fn copy<L: Clone>(route: &Route, leaves: &[L], kept: &mut Vec<L>) -> Route {
+        match route {
+            Route::Leaf(leaf) => {
+                kept.push(leaves[*leaf].clone());
+                Route::Leaf(kept.len() - 1)
+            }
+            Route::Split(split, ways) => {
+                Route::Split(split.clone(), ways.iter().map(|way| copy(way, leaves, kept)).collect())
+            }
+        }
+    }
+    let rest = match route {
+        Route::Split(split, ways) => &ways[place_in(split.table.id)?],
+        Route::Leaf(_) => route,
+    };
+    let mut kept = Vec::new();
+    Some((copy(rest, leaves, &mut kept), kept))
+}
+
+macro_rules! roots {
+    ($plan:expr $(, $mut:tt)?) => {{
+        let source = match &$($mut)? $plan.body {
+            PlanBody::Query(node) => Some(node),
+            PlanBody::Insert(insert) => Some(&$($mut)? insert.source),
+            PlanBody::Update(update) => Some(&$($mut)? update.source),
+            PlanBody::Delete(delete) => Some(&$($mut)? delete.source),
+            _ => None,
+        };
+        let init = (&$($mut)? $plan.init).into_iter().map(|init| &$($mut)? init.node);
+        Vec::from_iter(source.into_iter().chain(init).chain(&$($mut)? $plan.ctes))
+    }};
+}
+
+fn is_selected(node: &Node) -> bool {
+    matches!(node.kind, NodeKind::Append { selector: Some(_), .. })
+}
+
+/// The nodes of a plan, except those below a selector.
+fn walk(plan: &Plan) -> Vec<&Node> {
+    let (mut open, mut all) = (roots!(plan), Vec::new());
+    while let Some(node) = open.pop() {
+        if !is_selected(node) {
+            open.extend(node.inputs());
+        }
+        all.push(node);
+    }
+    all
+}
+
+/// Changes the nodes of [`walk`] in its order, until `change` gives `None`.
+fn walk_mut(plan: &mut Plan, change: &mut dyn FnMut(&mut Node) -> Option<()>) -> Option<()> {
+    let mut open = roots!(plan, mut);
+    while let Some(node) = open.pop() {
+        let has_inputs = !is_selected(node);
+        change(node)?;
+        if has_inputs {
+            open.extend(node.inputs_mut());
+        }
+    }
+    Some(())
+}
