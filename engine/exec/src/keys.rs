@@ -24,7 +24,7 @@ use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
 use quorate_txn::{Columns, needs_column};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::{self, TableKey};
+use quorate_types::row;
 use quorate_types::{Collation, Json, Type, Value};
 use std::borrow::Cow;
 
@@ -124,11 +124,11 @@ impl IndexLayout {
         let included = table.included_places(index);
         let suffix = table.primary.columns.iter().filter(|_| !included.is_empty()).map(|key| key.descending).collect();
         IndexLayout {
-            prefix: TableKey::prefix(table.id.0, index.id.0),
+            prefix: table.key_prefix(index.id),
             columns: key_columns(table, index, computed + usize::from(predicate.is_some())),
             classes: index.columns.iter().filter_map(IndexColumn::terms).collect(),
             grouping: index.grouping().map(Box::new),
-            space: Space::of(table.id, index).map(Box::new),
+            space: Space::of(table, index).map(Box::new),
             exclusion: index.exclusion.clone(),
             unique: index.unique,
             nulls_equal: index.nulls_equal,
@@ -320,7 +320,7 @@ impl ScanLayout {
         let covering = if may_cover { covering(scan, &layout) } else { None };
         Ok(ScanLayout {
             is_primary,
-            primary_prefix: TableKey::prefix(table.id.0, table.primary.id.0),
+            primary_prefix: table.key_prefix(table.primary.id),
             used: Some(row_columns.iter().map(|(id, ..)| *id).collect()),
             row_columns,
             defaults: table.missing_values(scan.columns.iter().copied())?,

@@ -70,7 +70,7 @@ struct History<'a> {
 #[async_trait]
 impl RowSource for History<'_> {
     fn want(&mut self, indexes: &[IndexKey]) {
-        self.spans = indexes.iter().rev().map(|(table, index)| TableKey::span(*table, *index)).collect();
+        self.spans = indexes.iter().rev().map(|(storage, index)| TableKey::span(*storage, *index)).collect();
     }
 
     async fn next(&mut self) -> Result<Option<Vec<(Bytes, Option<Bytes>)>>> {
@@ -306,7 +306,7 @@ impl RowSource for Pieces<'_> {
         let mut writes = Vec::new();
         for (key, id, value) in read.await.map_err(|_| interrupted())?? {
             let is_wanted =
-                TableKey::parse(&key).is_some_and(|(table, index, _)| self.indexes.contains(&(table, index)));
+                TableKey::parse(&key).is_some_and(|(storage, index, _)| self.indexes.contains(&(storage, index)));
             let is_replaced = id < self.last.1 && key == self.last.0 && !planted("restore-takes-oldest");
             if is_wanted && id <= self.id && !is_replaced {
                 self.last = (key.clone(), id);

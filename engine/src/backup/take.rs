@@ -37,8 +37,8 @@ struct Contents {
     parents: BTreeMap<u32, u32>,
     temporary: BTreeSet<u32>,
     roles: BTreeSet<u32>,
-    /// The primary indexes, each with the first ID at which it was seen.
-    indexes: BTreeMap<IndexKey, u64>,
+    /// The primary indexes, each with its table and the first ID at which it was seen.
+    indexes: BTreeMap<IndexKey, (u32, u64)>,
 }
 
 impl Contents {
@@ -51,7 +51,7 @@ impl Contents {
             Descriptor::Schema(schema) => self.temporary.extend(schema.node.map(|_| own)),
             Descriptor::Role(_) => self.roles.extend([own]),
             Descriptor::Table(table) if table.plain_view().is_none() && table.partitioning.is_none() => {
-                self.indexes.entry((own, table.primary.id.0)).or_insert(id);
+                self.indexes.entry((table.storage_id(), table.primary.id.0)).or_insert((own, id));
             }
             _ => {}
         }
@@ -77,8 +77,8 @@ impl Contents {
     /// The spans of the primary indexes, by the ID at which they were first seen.
     fn spans(&self) -> BTreeMap<u64, Vec<Span>> {
         let mut spans: BTreeMap<u64, Vec<Span>> = BTreeMap::new();
-        for ((table, index), since) in self.indexes.iter().filter(|((table, _), _)| self.has_object(*table)) {
-            spans.entry(*since).or_default().push(TableKey::span(*table, *index));
+        for ((storage, index), (_, since)) in self.indexes.iter().filter(|(_, (table, _))| self.has_object(*table)) {
+            spans.entry(*since).or_default().push(TableKey::span(*storage, *index));
         }
         spans
     }

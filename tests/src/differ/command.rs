@@ -90,6 +90,9 @@ struct Stories {
     /// Give each of Quorate's tables a vector index, which must change no answer.
     #[arg(long)]
     vectors: bool,
+    /// Partition most tables alike, so that their partitions lie in groups.
+    #[arg(long)]
+    groups: bool,
     /// Compare logical replication too, under random publications. A given PostgreSQL needs `wal_level = logical`.
     #[arg(long, conflicts_with = "vectors")]
     stream: bool,
@@ -194,6 +197,7 @@ fn summary(report: &Report) {
 async fn play(arguments: &Stories) -> Result<bool, String> {
     let grammar = arguments.rules.as_deref().map_or_else(|| Ok(Grammar::default()), Grammar::read);
     let grammar = grammar.map_err(|error| format!("--rules: {error}"))?;
+    let grammar = if arguments.groups { grammar.with_groups() } else { grammar };
     let servers = Servers::open(&arguments.addresses).await?;
     if arguments.large_values {
         servers.on_quorate(crate::ALL_VALUES_LARGE).await?;

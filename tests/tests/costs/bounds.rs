@@ -39,6 +39,25 @@ fn a_tenant_does_not_pay_for_the_others() {
 }
 
 #[test]
+fn a_statement_by_key_does_not_pay_for_other_partitions() {
+    let tables = |count: usize| {
+        format!(
+            "DROP TABLE IF EXISTS t; CREATE TABLE t (w int, id int, n int, PRIMARY KEY (w, id)) PARTITION BY HASH (w) PARTITIONS {count};
+             INSERT INTO t VALUES (1, 1, 0)"
+        )
+    };
+    let statements = [
+        "SELECT n FROM t WHERE w = 1 AND id = 1",
+        "SELECT id FROM t WHERE w = 1 ORDER BY id LIMIT 1 FOR UPDATE",
+        "SELECT b.n FROM t a JOIN t b ON b.w = a.n + 1 AND b.id = 1 WHERE a.w = 1 AND a.id = 1",
+        "UPDATE t SET n = 0 WHERE w = 1 AND id = 1",
+        "INSERT INTO t VALUES (1, 1, 0) ON CONFLICT (w, id) DO UPDATE SET n = 0",
+        "DELETE FROM t WHERE w = 1 AND id = 2",
+    ];
+    assert_flat(&tables(2), &tables(60), &statements);
+}
+
+#[test]
 fn a_path_does_not_parse_the_rest_of_its_document() {
     let setup = r#"CREATE TABLE t (id int PRIMARY KEY, j jsonb);
         INSERT INTO t SELECT generate_series(1, 10), '{"ship": {"zone": 3}}'"#;

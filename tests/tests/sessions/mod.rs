@@ -14,6 +14,7 @@
 //! | `retries.rs` | that a retried statement ends, and the default isolation level |
 //! | `admission.rs` | which transactions an overloaded node delays |
 //! | `nodes.rs` | that rights and sequences reach other nodes, and statements with few requests |
+//! | `groups.rs` | that a tenant's transaction commits in one range, and which partitions a statement waits for |
 //! | `large_values.rs` | which statements read, copy and conflict over large values |
 //! | `publications.rs` | the operations that a stream has, and the record behind them |
 //! | `subscriptions.rs` | a subscription's commit of unknown outcome |
@@ -23,6 +24,7 @@
 mod admission;
 mod constraints;
 mod cursors;
+mod groups;
 mod large_values;
 mod lock_order;
 mod locked_rows;

@@ -7,6 +7,7 @@
 //!   compare.rs      whether a changed definition invalidates a plan or a write
 //!   gates.rs        the table-level locks that a plan takes
 //!   table_lock.rs   LOCK TABLE
+//!   spans.rs        the keys of tables, and the tables of keys
 //!   detached.rs     the records of prepared transactions
 //! ```
 
@@ -17,6 +18,7 @@ mod gates;
 pub(crate) mod ids;
 pub(crate) mod read_filter;
 mod relied;
+mod spans;
 pub mod store;
 mod table_lock;
 
@@ -28,3 +30,4 @@ pub use table_lock::{Locked, lock_tables, need_named_locks};
 
 pub(crate) use compare::{admits_values_of, gate_of_change};
 pub(crate) use relied::{enter_partition, must_be_current, relied_ids, wholly_relied};
+pub(crate) use spans::{index_span, rows_span, table_of_key, table_spans};

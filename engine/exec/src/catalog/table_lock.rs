@@ -18,13 +18,13 @@
 
 use super::gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
 use super::store::descriptor_key;
+use super::table_spans;
 use quorate_planner::catalog::{CatalogView, TableId};
 use quorate_planner::parser::TableLock;
 use quorate_storage::Feature;
 use quorate_storage::Span;
 use quorate_txn::{Client, Error as TxnError, Gate, LockWait, Sharing, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
 
 /// The work that is left after tables were locked.
 #[derive(Debug, Default)]
@@ -48,7 +48,7 @@ pub async fn lock_tables(
     }
     let (wait, mut locked) = (if no_wait { LockWait::NoWait } else { LockWait::Wait }, Locked::default());
     for table in tables {
-        match locked.add(txn, *table, mode, wait).await {
+        match locked.add(txn, catalog, *table, mode, wait).await {
             Err(TxnError::LockNotAvailable { .. }) => {
                 let name = catalog.table(*table).map_or("", |table| &table.name);
                 let message = format!("could not obtain lock on relation \"{name}\"");
@@ -64,6 +64,7 @@ impl Locked {
     async fn add(
         &mut self,
         txn: &mut Transaction,
+        catalog: &CatalogView,
         table: TableId,
         mode: TableLock,
         wait: LockWait,
@@ -82,7 +83,7 @@ impl Locked {
             let sharing = if mode == M::Share { Sharing::Shared } else { Sharing::Exclusive };
             txn.lock_name([&b"t"[..], &table.0.to_be_bytes()].concat(), sharing, wait).await?;
             if mode != M::ShareUpdateExclusive && !txn.close_gate(gate, sharing, wait).await? {
-                self.unguarded.push(Span::new(TableKey::prefix(table.0, 0), TableKey::prefix(table.0 + 1, 0)));
+                self.unguarded.extend(catalog.table(table).into_iter().flat_map(|table| table_spans(table)));
             }
         }
         txn.hold_definition(&descriptor_key(table.0), wait).await?;

@@ -44,11 +44,10 @@ pub(crate) use verify::{Flaw, Found, verify};
 pub(crate) use walk::Walk;
 pub(crate) use worker::drain;
 
-use quorate_planner::catalog::{Index, IndexId, TableId, VectorKey};
+use quorate_planner::catalog::{Index, IndexId, Table, TableId, VectorKey};
 use quorate_txn::TxnId;
 use quorate_types::Value;
 use quorate_types::error::{Error, SqlState};
-use quorate_types::row::TableKey;
 use quorate_vector::{Metric, Point};
 
 /// A vector index: the place of its keys, its vectors and its limits.
@@ -62,14 +61,9 @@ pub struct Space {
 
 impl Space {
     /// `None` for another kind of index.
-    pub fn of(table: TableId, index: &Index) -> Option<Space> {
+    pub fn of(table: &Table, index: &Index) -> Option<Space> {
         let key = index.vector_key()?;
-        Some(Space {
-            id: (table, index.id),
-            name: index.name.clone(),
-            prefix: TableKey::prefix(table.0, index.id.0),
-            key,
-        })
+        Some(Space { id: (table.id, index.id), name: index.name.clone(), prefix: table.key_prefix(index.id), key })
     }
 
     /// Whether a row with this vector has an entry: not for NULL, nor for zero under the cosine, which have no distance.

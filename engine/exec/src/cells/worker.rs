@@ -129,7 +129,7 @@ async fn find(txn: &mut Transaction, (table, index): (TableId, IndexId), caller:
     };
     let Descriptor::Table(found) = Descriptor::from_bytes(&stored)? else { return Ok(None) };
     let index = found.index(index).filter(|index| !index.is_stale() && (index.ready || caller == Caller::Build));
-    Ok(index.and_then(|index| Space::of(table, index)))
+    Ok(index.and_then(|index| Space::of(&found, index)))
 }
 
 /// Applies notes in their order until `most_due` cells need reshaping, and reshapes those. Returns the number of notes taken.

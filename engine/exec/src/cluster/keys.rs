@@ -2,10 +2,11 @@
 //!
 //! Invariant: the values in a key are row data, so a role that is subject to a policy never sees them.
 
+use crate::catalog::{index_span, table_of_key};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{Actor, CatalogView, FIRST_USER_OID, Index, IndexId, Table, TableId};
+use quorate_planner::catalog::{Actor, CatalogView, FIRST_USER_OID, Index, IndexId, Table};
 use quorate_storage::Span;
-use quorate_storage::keys::ARBITER_PREFIX;
+use quorate_storage::keys::{ARBITER_PREFIX, USER_PREFIX};
 use quorate_types::row::{TableKey, decode_key};
 use std::sync::Arc;
 
@@ -29,8 +30,10 @@ impl<'a> Viewer<'a> {
     /// it.
     pub fn sees_values(self, key: &[u8]) -> bool {
         let Viewer { actor, rights, .. } = self;
-        let Some(id) = user_table(key).filter(|_| !actor.superuser) else { return true };
-        let Some(table) = rights.table(id) else { return false };
+        if actor.superuser || !is_of_user(key) {
+            return true;
+        }
+        let Some(table) = table_of_key(rights, key) else { return false };
         let reads = |table: &Arc<Table>| {
             actor.rights_on(rights, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
                 && actor.rights_on(rights, ObjectClass::Table, table.id.0).has(Rights::SELECT)
@@ -53,12 +56,12 @@ pub fn key_text(view: &CatalogView, key: &[u8]) -> String {
 /// The text of a key that is kept for any monitor to read later: without its values if the table has row security.
 pub fn recorded_key_text(view: &CatalogView, key: &[u8]) -> String {
     let is_open = |table: &Arc<Table>| !with_ancestors(view, table).any(|table| table.security.enabled);
-    text_of(view, key, user_table(key).is_none_or(|id| view.table(id).is_some_and(is_open)))
+    text_of(view, key, !is_of_user(key) || table_of_key(view, key).is_some_and(is_open))
 }
 
-/// The table of a key, unless the key is the system's own.
-fn user_table(key: &[u8]) -> Option<TableId> {
-    TableKey::parse(key).map(|(table, ..)| TableId(table)).filter(|table| table.0 >= FIRST_USER_OID)
+/// Whether a key is that of a table, and not the system's own.
+fn is_of_user(key: &[u8]) -> bool {
+    TableKey::parse(key).is_some_and(|(storage, ..)| storage >= FIRST_USER_OID)
 }
 
 fn with_ancestors<'a>(view: &'a CatalogView, table: &'a Arc<Table>) -> impl Iterator<Item = &'a Arc<Table>> {
@@ -66,14 +69,19 @@ fn with_ancestors<'a>(view: &'a CatalogView, table: &'a Arc<Table>) -> impl Iter
 }
 
 fn text_of(view: &CatalogView, key: &[u8], with_values: bool) -> String {
-    let Some((table, index, rest)) = TableKey::parse(key) else {
+    let Some((storage, index, rest)) = TableKey::parse(key) else {
         if let [ARBITER_PREFIX, slot] = key {
             return format!("/arbiter/{slot}");
         }
+        if let [USER_PREFIX, storage @ ..] = key
+            && let Some(group) = storage.try_into().ok().map(u32::from_be_bytes).filter(|id| TableKey::is_group(*id))
+        {
+            return format!("/{}", storage_name(group));
+        }
         return key.iter().map(|byte| format!("{byte:02x}")).collect();
     };
-    let found = view.table(TableId(table));
-    let name = found.map_or_else(|| table.to_string(), |table| table.name.clone());
+    let found = view.table_of_keys(storage, index);
+    let name = found.map_or_else(|| storage_name(storage), |table| table.name.clone());
     let found = found.and_then(|table| Some((table, table.index(IndexId(index))?)));
     let index_name = found.map_or_else(|| index.to_string(), |(_, index)| index.name.clone());
     if !with_values && !rest.is_empty() {
@@ -81,6 +89,11 @@ fn text_of(view: &CatalogView, key: &[u8], with_values: bool) -> String {
     }
     let values = found.map_or_else(|| hex(rest), |(table, index)| show_columns(table, index, rest));
     format!("/{name}/{index_name}{values}")
+}
+
+/// Stands for a table that is not known.
+fn storage_name(storage: u32) -> String {
+    if TableKey::is_group(storage) { format!("group {storage:08x}") } else { storage.to_string() }
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -117,7 +130,7 @@ fn show_columns(table: &Table, index: &Index, mut rest: &[u8]) -> String {
 pub(super) fn tables_of(view: &CatalogView, span: &Span) -> Option<String> {
     let names: Vec<String> = view
         .tables()
-        .filter(|table| table.all_indexes().any(|index| TableKey::span(table.id.0, index.id.0).overlaps(span)))
+        .filter(|table| table.all_indexes().any(|index| index_span(table, index.id).overlaps(span)))
         .map(|table| table.name.clone())
         .collect();
     (!names.is_empty()).then(|| names.join(", "))

@@ -21,6 +21,7 @@ pub use keys::{Viewer, key_text, recorded_key_text};
 
 use crate::Row;
 use crate::catalog::detached::PreparedTransaction;
+use crate::catalog::table_spans;
 use crate::eval::{Context, Env, wall_to_pg};
 use crate::monitor::call::MonitorCall;
 use crate::monitor::{Answers, HIDDEN, Monitor, Question, SessionStatus, ask_all};
@@ -36,7 +37,6 @@ use quorate_txn::api::RegisterState;
 use quorate_txn::inspect::{InDoubt, Inspection, Locked, Work};
 use quorate_txn::{Attempt, Client, CommitToken, LockMode, TxnStatus};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
 use quorate_types::{Array, Interval, Text, Type, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -388,14 +388,21 @@ pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
     Ok(cluster.nodes().await?.into_iter().map(row).collect())
 }
 
-/// Rows of `quorate.ranges`, of one table or of all.
+/// Rows of `quorate.ranges`, of one table with its partitions or of all.
 ///
 /// # Errors
 /// Those of the cluster.
 pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: Viewer<'_>, table: Option<&Table>) -> Result<Vec<Row>> {
-    let span = table.map_or_else(every_key, |table| TableKey::table_span(table.id.0));
+    let leaves = |table| viewer.catalog.table(table).map(|table| viewer.catalog.leaves_of(table)).unwrap_or_default();
+    let spans = match table {
+        Some(table) => leaves(table.id).iter().flat_map(|leaf| table_spans(leaf)).collect(),
+        None => vec![every_key()],
+    };
     let layout = Layout::of("ranges");
-    let ranges = cluster.ranges(&span).await?;
+    let (start, end) = (spans.iter().map(|span| &span.start).min(), spans.iter().map(|span| &span.end).max());
+    let Some((start, end)) = start.zip(end) else { return Ok(Vec::new()) };
+    let mut ranges = cluster.ranges(&Span::new(start.clone(), end.clone())).await?;
+    ranges.retain(|range| spans.iter().any(|span| span.overlaps(&range.span)));
     let mut lagging: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
     cluster
         .lagging_voters(&ranges)

@@ -51,6 +51,7 @@ pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Re
         referenced_by: Vec::new(),
         // PostgreSQL could not load the dump of a partitioned table with options.
         options: if create.partitioning.is_some() { Vec::new() } else { create.options.clone() },
+        group: writer.group_in_schema(schema, &create.name).filter(|_| create.view.is_none()),
         ..Table::default()
     };
     if let Some(partitioning) = &create.partitioning {

@@ -21,7 +21,6 @@ use quorate_planner::plan::partition::PartitionDdl;
 use quorate_storage::Feature;
 use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockWait, Sharing};
 use quorate_types::error::Result;
-use quorate_types::row::TableKey;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,7 +33,7 @@ const OPEN_SHARE: u32 = 4;
 /// Whether other sessions can have rows of a table in their transactions.
 pub fn is_shared(context: &Context<'_>, table: &Table) -> bool {
     context.env.facts.search_path.temporary != Some(table.schema)
-        && !context.txn.is_private(&TableKey::prefix(table.id.0, table.primary.id.0))
+        && !context.txn.is_private(&table.key_prefix(table.primary.id))
 }
 
 /// See [`quorate_txn::Transaction::close_for_change`].
@@ -84,7 +83,7 @@ pub async fn before_scan(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: 
         // The holders of these locks pass the gates.
         let descriptors = closed.iter().map(|table| descriptor_key(table.id.0)).collect();
         txn.get_many(descriptors, Some((LockMode::Update, LockWait::Wait))).await?;
-        let rows = closed.iter().map(|table| TableKey::span(table.id.0, table.primary.id.0));
+        let rows = closed.iter().map(|table| crate::catalog::rows_span(table));
         if txn.is_behind_in(rows.collect()).await? {
             return Err(TxnError::RestartStatement.into());
         }

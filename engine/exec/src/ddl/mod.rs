@@ -10,7 +10,8 @@
 //! ```text
 //!   core         writer.rs (descriptors), apart.rs (steps in separate transactions), record.rs (edits that publications need)
 //!   stored SQL   definition.rs, resolve.rs
-//!   tables       create.rs, alter.rs, constraint.rs, key_change.rs, truncate.rs, refresh.rs, temporary.rs, partition/
+//!   tables       create.rs, alter.rs, constraint.rs, key_change.rs, truncate.rs, refresh.rs, temporary.rs, partition/,
+//!                group.rs (neighbouring keys), split.rs (SPLIT AT)
 //!   rows         build.rs, bulk.rs, online.rs, closing.rs, lull.rs
 //!   any object   name.rs, drop.rs, owner.rs
 //!   other kinds  object.rs, schema_elements.rs, routine.rs, user_type.rs, publication.rs
@@ -35,6 +36,7 @@ mod create;
 mod definition;
 mod drop;
 mod grant;
+mod group;
 mod key_change;
 mod lull;
 mod name;
@@ -52,13 +54,13 @@ mod resolve;
 mod role;
 mod routine;
 mod schema_elements;
+mod split;
 mod temporary;
 mod truncate;
 mod undrop;
 pub(crate) mod user_type;
 pub(crate) mod writer;
 
-use crate::Row;
 use crate::cluster::Boundary;
 use crate::eval::{Authority, Context, HasEnv, as_owner};
 use crate::operator::run_init;
@@ -250,7 +252,7 @@ async fn change_in(
             Box::pin(undrop::undrop(&mut writer, schemas, name, new_name)).await?
         }
         Ddl::SplitAt { table, index, rows, unpins } => {
-            splits = boundaries(writer.context, table, *index, rows, *unpins)?
+            splits = split::boundaries(writer.context, table, *index, rows, *unpins)?
         }
         Ddl::Access(change) => Box::pin(access(&mut writer, change)).await?,
         Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
@@ -317,26 +319,4 @@ async fn change_roles(writer: &mut Writer<'_, '_>, statement: &Access) -> Result
         Access::ReassignOwned { from, to } => owner::reassign(writer, from, to).await,
         Access::DropOwned { roles, cascade } => owner::drop_owned(writer, roles, *cascade).await,
     }
-}
-
-/// The boundaries of ALTER TABLE ... SPLIT AT and UNSPLIT.
-fn boundaries(
-    context: &Context<'_>,
-    table: &quorate_planner::catalog::Table,
-    index: quorate_planner::catalog::IndexId,
-    rows: &[Vec<quorate_planner::plan::Expr>],
-    unpins: bool,
-) -> Result<Vec<Boundary>> {
-    if rows.is_empty() {
-        let span = |index| quorate_types::row::TableKey::span(table.id.0, index);
-        return Ok(table.all_indexes().map(|index| Boundary::Unpin(span(index.id.0))).collect());
-    }
-    let index = table.index(index).ok_or_else(|| Error::internal("a plan names an index that is gone"))?;
-    let layout = crate::keys::IndexLayout::new(table, index);
-    let key = |row: &Vec<quorate_planner::plan::Expr>| {
-        let values: Row = context.env.eval_all(row, &[])?;
-        let key = layout.prefix_key(&values);
-        Ok(if unpins { Boundary::Unpin(quorate_storage::Span::point(&key)) } else { Boundary::Pin(key) })
-    };
-    rows.iter().map(key).collect()
 }

@@ -32,7 +32,7 @@ pub struct Edits {
 
 impl Writer<'_, '_> {
     /// Whether the changes of a table's rows are recorded.
-    fn is_recorded(&self, table: &Arc<Table>) -> bool {
+    pub(super) fn is_recorded(&self, table: &Arc<Table>) -> bool {
         self.context.txn.is_recording(table.id.0)
             || self.context.client.version().has(Feature::OperationRecords) && self.view.is_published(table)
     }

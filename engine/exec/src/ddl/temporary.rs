@@ -13,7 +13,6 @@ use quorate_planner::plan::needs::denied_object;
 use quorate_storage::Feature;
 use quorate_txn::Scan;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
 use std::sync::Arc;
 
 impl Writer<'_, '_> {
@@ -62,7 +61,7 @@ impl Writer<'_, '_> {
         }
         let is_gone = |index: &&Index| after.is_none_or(|after| after.index(index.id).is_none());
         for index in before.all_indexes().filter(is_gone) {
-            let mut next = Some(TableKey::span(before.id.0, index.id.0));
+            let mut next = Some(crate::catalog::index_span(before, index.id));
             while let Some(span) = next {
                 let page = self.context.txn.loading_nothing().scan(Scan::all(span)).await?;
                 page.pairs.into_iter().for_each(|(key, _)| self.context.txn.delete(key.to_vec()));

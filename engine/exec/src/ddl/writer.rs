@@ -18,7 +18,6 @@ use quorate_storage::{Feature, Span};
 use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait, RetryReason};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
-use quorate_types::row::TableKey;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -319,7 +318,7 @@ impl<'w, 'a> Writer<'w, 'a> {
             let before = self.view.table(table.id);
             for index in table.indexes.iter().chain([&table.primary]) {
                 if before.is_none_or(|before| before.index(index.id).is_none()) {
-                    self.context.txn.mark_private(Span::prefix(&TableKey::prefix(id, index.id.0)));
+                    self.context.txn.mark_private(crate::catalog::index_span(table, index.id));
                 }
             }
         }

@@ -161,6 +161,8 @@ pub struct Effects {
     pub wanted_call: Option<ClusterCall>,
     /// The results of the current row's cluster calls, in order, and how many of them this attempt has replayed.
     pub answers: (Vec<Value>, usize),
+    /// For `quorate.node_of`: the end of each range of tables, in order, with its leader.
+    pub leaders: Vec<(Vec<u8>, Option<u64>)>,
     /// Microseconds that `pg_sleep` has asked to wait.
     pub sleep: u64,
     /// Settings after `set_config`.

@@ -93,6 +93,8 @@ fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
         options: _,
         identity: _,
         provenance: _,
+        // It changes only with the IDs of the indexes.
+        group: _,
         // These take effect from the next statement on.
         referenced_by: _,
         security: _,

@@ -8,6 +8,7 @@ mod definition;
 mod history;
 mod index_definition;
 mod monitor;
+mod node_of;
 pub mod partition;
 mod privilege;
 pub mod publication;

@@ -11,7 +11,6 @@ use quorate_planner::plan::CatalogFn;
 use quorate_storage::Span;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
 use std::time::Duration;
 
 fn ask(call: &Call<'_>, wanted: MonitorCall) -> Result<Value> {
@@ -106,7 +105,7 @@ pub fn tablespace_size(call: &Call<'_>) -> Result<Value> {
 }
 
 fn spans(table: &Table, wanted: impl Fn(&Index) -> bool) -> Vec<Span> {
-    table.all_indexes().filter(|index| wanted(index)).map(|index| TableKey::span(table.id.0, index.id.0)).collect()
+    table.all_indexes().filter(|index| wanted(index)).map(|index| crate::catalog::index_span(table, index.id)).collect()
 }
 
 fn size(call: &Call<'_>, spans: Vec<Span>) -> Result<Value> {

@@ -118,6 +118,7 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::InetServerPort => Ok(facts.state.activity.peer().map(|peer| i32::from(peer.server_port)).into()),
         F::AdvisoryUnlockAll => ask_session(call, SessionCall::UnlockAll, "pg_advisory_unlock_all()"),
         F::Scrub => monitor::scrub(call),
+        F::NodeOf => super::node_of::call(call),
         F::CancelBackend => monitor::cancel(call),
         F::TerminateBackend => monitor::terminate(call),
         F::BlockingPids => monitor::blocking_pids(call),

@@ -17,7 +17,6 @@ use quorate_txn::TxnId;
 use quorate_txn::history::holds;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -131,7 +130,7 @@ async fn wait(context: &mut Context<'_>, after: TxnId, timeout: Duration, relati
     let facts = context.env.facts.clone();
     let roots = shown_tables(&facts.catalog, &facts, relation)?;
     let is_shown = |table: &&Arc<Table>| lineage(&facts.catalog, table).any(|above| roots.contains(&above.id.0));
-    let tables = facts.catalog.tables().filter(is_shown).map(|table| TableKey::span(table.id.0, table.primary.id.0));
+    let tables = facts.catalog.tables().filter(is_shown).map(|table| crate::catalog::rows_span(table));
     let (spans, began) = (tables.chain([descriptors()]).collect::<Vec<Span>>(), facts.runtime.now());
     loop {
         let newest = newest_beyond(context, after).await?;

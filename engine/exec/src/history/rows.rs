@@ -13,7 +13,7 @@ use crate::dml::TableLayout;
 use crate::eval::{Context, Facts, wall_to_pg};
 use quorate_planner::catalog::acl::Rights;
 use quorate_planner::catalog::{CatalogView, ColumnId, TableId};
-use quorate_txn::history::{Interval, TimeMarks, holds};
+use quorate_txn::history::{TimeMarks, holds};
 use quorate_txn::{Transaction, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Json, TypeContext, Value};
@@ -96,8 +96,7 @@ impl ChangeRows {
         let roots = shown_tables(&timeline.known, &context.env.facts, relation)?;
         let wanted = timeline.with_partitions(&roots);
         let withdrawn = timeline.withdrawn(context.client, &context.env.facts, &wanted).await?;
-        let read = Interval { spans: timeline.spans(&wanted), after, upto, old_values: true };
-        let changes = StoredChanges::open(context.client, read).await?;
+        let changes = StoredChanges::open(context.client, timeline.primaries(&wanted), interval).await?;
         Ok(ChangeRows {
             interval,
             timeline,

@@ -12,7 +12,6 @@
 //! ```
 
 use super::descriptors;
-use super::timeline::object_of;
 use crate::catalog::store::descriptor_key;
 use crate::dml::record::format::Entry;
 use quorate_planner::catalog::Descriptor;
@@ -20,7 +19,7 @@ use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
 use quorate_txn::history::{ChangeScan, Interval};
-use quorate_txn::{Client, TxnId, TxnOptions};
+use quorate_txn::{Client, Scan, TxnId, TxnOptions};
 use quorate_types::error::Result;
 use quorate_types::row::TableKey;
 use std::collections::BTreeSet;
@@ -28,7 +27,7 @@ use std::collections::BTreeSet;
 /// Descriptors that are read at a time.
 const LOOKUPS: usize = 256;
 
-/// Ids of tables, each with that of an index.
+/// Storage IDs, each with the ID of an index.
 type Indexes = BTreeSet<(u32, u32)>;
 
 /// Frees the indexes in this node's replicas that nothing can read any more, and returns their number.
@@ -54,22 +53,22 @@ pub async fn free_space(client: &Client) -> Result<usize> {
             .with_records(true);
     while let Some(page) = dropped.next(client).await? {
         for change in page.iter().filter(|_| !planted("freed-above-horizon")) {
-            remove_listed(&mut unused, object_of(change), change.old.as_deref())?;
+            remove_listed(&mut unused, change.old.as_deref())?;
             // A slot may need an index that a table has had only in the middle of a transaction.
             for entry in Entry::all(change.entries().unwrap_or_default())? {
-                if let Entry::Edit { id, before, .. } = entry {
-                    remove_listed(&mut unused, id, before.as_deref())?;
+                if let Entry::Edit { before, .. } = entry {
+                    remove_listed(&mut unused, before.as_deref())?;
                 }
             }
         }
     }
     let mut freed = 0;
-    for (table, index) in unused {
-        let span = TableKey::span(table, index);
+    for (storage, index) in unused {
+        let span = TableKey::span(storage, index);
         let mut written =
             ChangeScan::new(Interval { spans: vec![span.clone()], after: horizon, upto: now, old_values: false });
         if written.next(client).await?.is_none() && client.discard(&span, horizon).await? {
-            tracing::debug!(table, index, "the space of an index is freed");
+            tracing::debug!(storage, index, "the space of an index is freed");
             freed += 1;
         }
     }
@@ -81,7 +80,7 @@ pub async fn free_space(client: &Client) -> Result<usize> {
 /// # Errors
 /// Those of transactions.
 pub async fn are_of_dropped_indexes(client: &Client, keys: &[&[u8]]) -> Result<Vec<bool>> {
-    let index_of = |key: &&[u8]| TableKey::parse(key).map(|(table, index, _)| (table, index));
+    let index_of = |key: &&[u8]| TableKey::parse(key).map(|(storage, index, _)| (storage, index));
     let mut dropped: Indexes = keys.iter().filter_map(index_of).collect();
     if !dropped.is_empty() {
         keep_unlisted(client, &mut dropped).await?;
@@ -93,10 +92,10 @@ pub async fn are_of_dropped_indexes(client: &Client, keys: &[&[u8]]) -> Result<V
 async fn stored_indexes(client: &Client) -> Result<Indexes> {
     let (mut stored, mut rest) = (Indexes::new(), Span::new([USER_PREFIX], [END_PREFIX]));
     while let Some(key) = client.participants().first_key(&rest).map_err(quorate_txn::Error::from)?
-        && let Some((table, index, _)) = TableKey::parse(&key)
+        && let Some((storage, index, _)) = TableKey::parse(&key)
     {
-        stored.insert((table, index));
-        rest.start = TableKey::span(table, index).end;
+        stored.insert((storage, index));
+        rest.start = TableKey::span(storage, index).end;
         tokio::task::yield_now().await;
     }
     Ok(stored)
@@ -104,22 +103,32 @@ async fn stored_indexes(client: &Client) -> Result<Indexes> {
 
 /// Removes from `indexes` those that the catalog has now. Returns the ID at which it read the catalog.
 async fn keep_unlisted(client: &Client, indexes: &mut Indexes) -> Result<TxnId> {
-    let tables: BTreeSet<u32> = indexes.iter().map(|(table, _)| *table).collect();
-    let tables = Vec::from_iter(tables);
     let mut txn = client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
+    // The keys of a group do not name their table, so any descriptor may list them.
+    if indexes.iter().any(|(storage, _)| TableKey::is_group(*storage)) {
+        let mut rest = Some(descriptors());
+        while let Some(span) = rest.filter(|_| !indexes.is_empty()) {
+            let page = txn.scan(Scan { limit: Some(LOOKUPS as u64), ..Scan::all(span) }).await?;
+            page.pairs.iter().try_for_each(|(_, stored)| remove_listed(indexes, Some(stored)))?;
+            rest = page.resume;
+            tokio::task::yield_now().await;
+        }
+        return Ok(txn.read_id());
+    }
+    let tables = Vec::from_iter(BTreeSet::from_iter(indexes.iter().map(|(table, _)| *table)));
     for some in tables.chunks(LOOKUPS) {
         let keys = some.iter().map(|table| descriptor_key(*table)).collect();
-        for (table, stored) in some.iter().zip(txn.get_many(keys, None).await?) {
-            remove_listed(indexes, *table, stored.as_deref())?;
+        for stored in txn.get_many(keys, None).await? {
+            remove_listed(indexes, stored.as_deref())?;
         }
     }
     Ok(txn.read_id())
 }
 
-fn remove_listed(indexes: &mut Indexes, id: u32, stored: Option<&[u8]>) -> Result<()> {
+fn remove_listed(indexes: &mut Indexes, stored: Option<&[u8]>) -> Result<()> {
     if let Some(Descriptor::Table(table)) = stored.map(Descriptor::from_bytes).transpose()? {
         for index in table.all_indexes() {
-            indexes.remove(&(id, index.id.0));
+            indexes.remove(&(table.storage_id(), index.id.0));
         }
     }
     Ok(())

@@ -4,6 +4,8 @@
 //! has written its rows under lower IDs. Its changes in that commit are skipped.
 
 use super::of_history;
+use super::timeline::Primaries;
+use crate::catalog::rows_span;
 use bytes::Bytes;
 use quorate_planner::catalog::Table;
 use quorate_storage::Span;
@@ -12,7 +14,6 @@ use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
 use quorate_txn::{Client, Scan, TxnId};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use quorate_types::row::TableKey;
 use std::collections::{BTreeMap, VecDeque};
 
 /// Rows of one read of a whole table.
@@ -31,6 +32,7 @@ pub(crate) struct StoredChange {
 pub(crate) struct StoredChanges {
     /// `None` after its last page.
     changes: Option<OrderedChanges>,
+    primaries: Primaries,
     page: VecDeque<StoredChange>,
     loads: VecDeque<TableRows>,
     /// Rows of those tables, which come before `page`.
@@ -47,9 +49,10 @@ struct TableRows {
 
 impl StoredChanges {
     /// Reads the first page, so that an interval which is no longer kept fails here.
-    pub async fn open(client: &Client, interval: Interval) -> Result<StoredChanges> {
+    pub async fn open(client: &Client, primaries: Primaries, (after, upto): (TxnId, TxnId)) -> Result<StoredChanges> {
+        let changes = Some(OrderedChanges::new(Interval { spans: primaries.spans(), after, upto, old_values: true }));
         let (page, loads, loaded, skipped) = Default::default();
-        let mut opened = StoredChanges { changes: Some(OrderedChanges::new(interval)), page, loads, loaded, skipped };
+        let mut opened = StoredChanges { changes, primaries, page, loads, loaded, skipped };
         opened.peek(client).await?;
         Ok(opened)
     }
@@ -69,7 +72,7 @@ impl StoredChanges {
             if let Some(row) = self.loaded.front() {
                 return Ok(Some(row.id));
             } else if let Some(load) = self.loads.front_mut() {
-                match load.next(client).await? {
+                match load.next(client, &self.primaries).await? {
                     Some(rows) => self.loaded = rows,
                     None => drop(self.loads.pop_front()),
                 }
@@ -80,7 +83,9 @@ impl StoredChanges {
                 self.page.pop_front();
             } else if let Some(changes) = &mut self.changes {
                 match changes.next(client).await.map_err(of_history)? {
-                    Some(page) => self.page = page.into_iter().filter_map(StoredChange::of).collect(),
+                    Some(page) => {
+                        self.page = page.into_iter().filter_map(|it| StoredChange::of(it, &self.primaries)).collect()
+                    }
                     None => self.changes = None,
                 }
             } else {
@@ -96,8 +101,8 @@ impl StoredChanges {
 }
 
 impl StoredChange {
-    fn of(KeyChange { key, id, value, old }: KeyChange) -> Option<StoredChange> {
-        let (table, index, _) = TableKey::parse(&key)?;
+    fn of(KeyChange { key, id, value, old }: KeyChange, primaries: &Primaries) -> Option<StoredChange> {
+        let (table, index) = primaries.of_key(&key)?;
         Some(StoredChange { id, table, index, old, new: value })
     }
 
@@ -109,17 +114,17 @@ impl StoredChange {
 
 impl TableRows {
     fn new(id: TxnId, table: &Table) -> TableRows {
-        TableRows { id, rest: Some(TableKey::span(table.id.0, table.primary.id.0)) }
+        TableRows { id, rest: Some(rows_span(table)) }
     }
 
     /// The next rows, of which there may be none; `None` at the end.
-    async fn next(&mut self, client: &Client) -> Result<Option<VecDeque<StoredChange>>> {
+    async fn next(&mut self, client: &Client, primaries: &Primaries) -> Result<Option<VecDeque<StoredChange>>> {
         let Some(span) = self.rest.clone() else { return Ok(None) };
         let mut txn = client.begin_as_of(self.id).await?;
         let page = txn.scan(Scan { limit: Some(PAGE_ROWS), ..Scan::all(span) }).await.map_err(of_history)?;
         self.rest = page.resume;
         let id = self.id;
-        let insert = |(key, value)| StoredChange::of(KeyChange { key, id, value: Some(value), old: None });
+        let insert = |(key, value)| StoredChange::of(KeyChange { key, id, value: Some(value), old: None }, primaries);
         Ok(Some(page.pairs.into_iter().filter_map(insert).collect()))
     }
 }

@@ -43,6 +43,22 @@ pub(crate) struct Placed {
     pub parent: Option<String>,
 }
 
+/// Primary indexes, by the storage ID and the index ID of their keys, each with its table.
+pub(crate) struct Primaries(BTreeMap<(u32, u32), u32>);
+
+impl Primaries {
+    /// Their keys, in order.
+    pub fn spans(&self) -> Vec<Span> {
+        self.0.keys().map(|(storage, index)| TableKey::span(*storage, *index)).collect()
+    }
+
+    /// The table and the index of a key.
+    pub fn of_key(&self, key: &[u8]) -> Option<(u32, u32)> {
+        let (storage, index, _) = TableKey::parse(key)?;
+        Some((*self.0.get(&(storage, index))?, index))
+    }
+}
+
 impl Timeline {
     /// The catalog at `after`, with the changes up to `upto`.
     pub async fn read(context: &mut Context<'_>, after: TxnId, upto: TxnId) -> Result<Timeline> {
@@ -158,11 +174,10 @@ impl Timeline {
         below(roots.iter().copied(), self.versions())
     }
 
-    /// The spans in which these tables have had their rows during the interval.
-    pub fn spans(&self, wanted: &BTreeSet<u32>) -> Vec<Span> {
+    /// The indexes in which these tables have had their rows during the interval.
+    pub fn primaries(&self, wanted: &BTreeSet<u32>) -> Primaries {
         let tables = self.versions().filter(|table| wanted.contains(&table.id.0) && table.partitioning.is_none());
-        let indexes: BTreeSet<(u32, u32)> = tables.map(|table| (table.id.0, table.primary.id.0)).collect();
-        indexes.into_iter().map(|(table, index)| TableKey::span(table, index)).collect()
+        Primaries(tables.map(|table| ((table.storage_id(), table.primary.id.0), table.id.0)).collect())
     }
 
     /// The ID of the next change of the catalog.

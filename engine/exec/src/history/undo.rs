@@ -9,7 +9,7 @@
 //! This works however the rows exchanged unique keys. Neither cascades nor triggers fire: their effects are part of the
 //! commit. Only the owner of a table may bypass its triggers, and its checks and indexes are evaluated as that role.
 
-use super::timeline::{Timeline, lasting_tables, lineage, needed_rights};
+use super::timeline::{Primaries, Timeline, lasting_tables, lineage, needed_rights};
 use super::{id_of, need_changes, of_history};
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
@@ -29,7 +29,7 @@ use quorate_storage::Span;
 use quorate_txn::history::{ChangeScan, Interval, KeyChange};
 use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockWait, RetryReason, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::{TableKey, plain_row};
+use quorate_types::row::plain_row;
 use std::borrow::Cow;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -96,15 +96,16 @@ pub async fn undo(context: &mut Context<'_>, id: Option<&Expr>, skip_changed: bo
         return Err(Error::unsupported(format!("transaction {id} changed the catalog and cannot be undone"), hint));
     }
     let tables = lasting_tables(&timeline.known, context.env.facts.database_id).map(|table| table.id.0).collect();
-    let interval = Interval { spans: timeline.spans(&tables), after: before, upto: id, old_values: true };
+    let primaries = timeline.primaries(&tables);
+    let interval = Interval { spans: primaries.spans(), after: before, upto: id, old_values: true };
     let ((targets, skipped, moves), memory) = (Default::default(), context.reserve("UNDO TRANSACTION"));
     let mut undo = Undo { id, skip_changed, timeline, targets, skipped, memory, undone: 0, inserts: false, moves };
-    undo.pass(context, &interval, false).await?;
+    undo.pass(context, &primaries, &interval, false).await?;
     if let Some((table, _)) = undo.moves.iter().find(|(_, moves)| moves.inserts && moves.deletes && moves.has_skipped) {
         return Err(torn(id, undo.timeline.known.table(*table).map_or("", |table| &table.name)));
     }
     if undo.inserts {
-        undo.pass(context, &interval, true).await?;
+        undo.pass(context, &primaries, &interval, true).await?;
     }
     if undo.targets.is_empty() {
         let message = format!("transaction {id} changed no rows in database \"{}\"", context.env.facts.database);
@@ -133,8 +134,14 @@ async fn commit_id(context: &mut Context<'_>, given: Option<&Expr>) -> Result<Tx
 }
 
 impl Undo {
-    async fn pass(&mut self, context: &mut Context<'_>, interval: &Interval, inserts: bool) -> Result<()> {
-        let table_of = |change: &KeyChange| TableKey::parse(&change.key).map_or(0, |(table, ..)| table);
+    async fn pass(
+        &mut self,
+        context: &mut Context<'_>,
+        primaries: &Primaries,
+        interval: &Interval,
+        inserts: bool,
+    ) -> Result<()> {
+        let table_of = |change: &KeyChange| primaries.of_key(&change.key).map_or(0, |(table, _)| table);
         let mut scan = ChangeScan::new(interval.clone());
         while let Some(mut page) = scan.next(context.client).await.map_err(of_history)? {
             page.retain(|change| change.old.is_some() || change.value.is_some());

@@ -7,6 +7,7 @@ use crate::eval::{Context, Env, Notice};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{Relation, RoleId};
 use quorate_storage::Span;
+use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -36,6 +37,8 @@ pub enum MonitorCall {
     Reset(Broadcast),
     /// `quorate.scrub()`
     Scrub,
+    /// `quorate.node_of(...)`, with the key.
+    Leader(Vec<u8>),
 }
 
 /// One of [`TableCounts`].
@@ -84,12 +87,23 @@ impl MonitorCall {
                 })
             }
             MonitorCall::Scrub => number(ask::<bool>(context.env, Question::BeginScrub).await.len() as u64),
+            MonitorCall::Leader(key) => leader_of(context.env, key).await?.map_or(Value::Null, number),
             MonitorCall::Reset(broadcast) => {
                 broadcast.tell(context.client).await;
                 Value::text("")
             }
         })
     }
+}
+
+/// A statement asks the nodes once, however many keys it has.
+async fn leader_of(env: &mut Env, key: &[u8]) -> Result<Option<u64>> {
+    if env.effects.get_mut().leaders.is_empty() {
+        let ranges = env.facts.cluster.ranges(&Span::new([USER_PREFIX], [END_PREFIX])).await?;
+        env.effects.get_mut().leaders = ranges.into_iter().map(|range| (range.span.end, range.leaseholder)).collect();
+    }
+    let leaders = &env.effects.get_mut().leaders;
+    Ok(leaders.get(leaders.partition_point(|(end, _)| end.as_slice() <= key)).and_then(|(_, leader)| *leader))
 }
 
 async fn counts_of(env: &mut Env, relation: u32) -> TableCounts {

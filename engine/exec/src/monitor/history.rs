@@ -185,7 +185,7 @@ impl History {
     /// Keeps a sample of keys, as buckets with about the same number of requests. A single hot key gets a bucket of its own.
     pub fn add_heat(&self, mut sample: HeatSample) {
         let (time, weight) = (self.now(), sample.weight());
-        let index_of = |key: &[u8]| TableKey::parse(key).map(|(table, index, _)| (table, index));
+        let index_of = |key: &[u8]| TableKey::parse(key).map(|(storage, index, _)| (storage, index));
         sample.touches.retain(|touch| index_of(&touch.key).is_some());
         sample.touches.sort_unstable();
         let full = sample.touches.len().div_ceil(HEAT_BUCKETS) as u64 * weight;

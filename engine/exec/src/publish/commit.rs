@@ -75,10 +75,14 @@ impl Stream {
             let member = first.members.get(&table).filter(|_| !unrecorded.skipped.contains(&table));
             member.is_some_and(|member| member.index() == (table, index))
         };
+        let with_net_changes = |storage, index| {
+            let table = first.catalog.table_of_keys(storage, index)?.id.0;
+            has_net_changes((table, index)).then_some(table)
+        };
         let may_be_sent = |table| !edits.is_empty() || after.members.contains_key(&table);
         let watches = watches(&unrecorded, &edits.transitions);
         let spills = [(); 2].map(|()| Spill::of(&self.env, "the operations of a transaction"));
-        let mut replay = Replay::read((commits, id), spills, &has_net_changes, may_be_sent, watches).await?;
+        let mut replay = Replay::read((commits, id), spills, with_net_changes, may_be_sent, watches).await?;
         self.send_net_changes(commit, &mut replay, first, &has_net_changes).await?;
         let operations = &mut replay.finish().await?;
         self.send_gains(commit, &unrecorded, operations).await?;

@@ -8,13 +8,13 @@
 
 use super::selection::{Member, Selection, Wanted};
 use super::transition::Transition;
+use crate::catalog::rows_span;
 use crate::dml::record::format::{Entry, Statement, damaged};
 use quorate_planner::catalog::{CatalogView, Descriptor, Entries, Shared, Table, TableId};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use quorate_types::row::TableKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -29,8 +29,8 @@ pub(super) struct Edits {
     edits: Vec<Edit>,
     /// The tables that are published between any two statements, and may be missing from the catalogs around the commit.
     published: BTreeSet<u32>,
-    /// The primary indexes that those, and the edited tables, have at any time.
-    indexes: BTreeSet<(u32, u32)>,
+    /// The primary indexes that those, and the edited tables, have at any time, each with its table.
+    indexes: BTreeSet<(u32, Span)>,
 }
 
 struct Edit {
@@ -69,7 +69,7 @@ impl Edits {
     /// The spans in which the commit may have rows and pieces of published tables, beside those of the catalogs around it.
     pub fn spans(&self) -> impl Iterator<Item = Span> {
         let indexes = self.indexes.iter().filter(|(table, _)| self.published.contains(table));
-        indexes.map(|(table, index)| TableKey::span(*table, *index))
+        indexes.map(|(_, span)| span.clone())
     }
 
     /// The number of edits before a time; `None` if that is all of them.
@@ -112,7 +112,7 @@ impl Edits {
         for (time, id, before) in recorded.into_iter().rev() {
             let earlier = before.clone().map_or_else(|| catalog.without(id), |before| catalog.with(before));
             let versions = [&earlier, &*catalog].map(|catalog| catalog.table(TableId(id)));
-            self.indexes.extend(versions.into_iter().flatten().map(|table| (id, table.primary.id.0)));
+            self.indexes.extend(versions.into_iter().flatten().map(|table| (id, rows_span(table))));
             catalog = Arc::new(earlier);
             self.edits.push(Edit { time, id, before: catalog.clone() });
             earliest.insert(id, before);
@@ -140,7 +140,7 @@ impl Edits {
             for table in tables.into_iter().filter_map(|id| catalog.table(TableId(id))) {
                 if wanted.includes(catalog, table) {
                     self.published.insert(table.id.0);
-                    self.indexes.insert((table.id.0, table.primary.id.0));
+                    self.indexes.insert((table.id.0, rows_span(table)));
                 }
             }
         }

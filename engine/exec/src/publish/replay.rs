@@ -91,6 +91,8 @@ pub(super) struct Replay {
     by_key: Sorted,
     by_time: Sorter,
     watches: BTreeMap<IndexKey, Vec<Watch>>,
+    /// The table of each index in the first sort.
+    tables: BTreeMap<u32, u32>,
     /// The rows before and after the commit, for keys whose version is not at hand.
     around: [Option<IndexRows>; 2],
 }
@@ -109,41 +111,43 @@ impl Watch {
 }
 
 impl Replay {
-    /// Takes the changes of a commit. Versions are kept only of the indexes that `have_net_changes`, and the record only of the
-    /// tables that `may_be_sent`.
+    /// Takes the changes of a commit. Versions are kept only where `with_net_changes` gives a table for their storage ID and
+    /// index, and the record only of the tables that `may_be_sent`.
     pub async fn read(
         (commits, id): (&mut Commits, TxnId),
         spills: [Spill; 2],
-        have_net_changes: impl Fn(IndexKey) -> bool,
+        with_net_changes: impl Fn(u32, u32) -> Option<u32>,
         may_be_sent: impl Fn(u32) -> bool,
         watches: BTreeMap<IndexKey, Vec<Watch>>,
     ) -> Result<Replay> {
         let (client, [mut by_key, by_time]) = (commits.client.clone(), spills.map(Sorter::new));
+        let mut tables = BTreeMap::new();
         while let Some(change) = commits.next_of(id).await? {
-            let Some((table, index, _)) = TableKey::parse(&change.key) else { continue };
-            match change.entries() {
-                Some(entries) if may_be_sent(table) => {
-                    for entry in Entry::all(entries)? {
-                        let Entry::Rows(rows) = entry else { return Err(damaged()) };
-                        add_touches(&mut by_key, rows)?;
+            let Some((storage, index, _)) = TableKey::parse(&change.key) else { continue };
+            if let Some(entries) = change.entries() {
+                for entry in Entry::all(entries)? {
+                    let Entry::Rows(rows) = entry else { return Err(damaged()) };
+                    if may_be_sent(rows.table) {
+                        tables.extend(rows.converted_from.into_iter().chain([rows.index]).map(|it| (it, rows.table)));
+                        add_touches(&mut by_key, storage, rows)?;
                     }
                 }
-                None if have_net_changes((table, index)) => {
-                    let version = Keyed::Version(change.old.map(Vec::from), change.value.map(Vec::from));
-                    by_key.push(&[&change.key[..], &[0; TIME_BYTES]].concat(), &codec::encode(&version))?;
-                }
-                _ => {}
+            } else if let Some(table) = with_net_changes(storage, index) {
+                tables.insert(index, table);
+                let version = Keyed::Version(change.old.map(Vec::from), change.value.map(Vec::from));
+                by_key.push(&[&change.key[..], &[0; TIME_BYTES]].concat(), &codec::encode(&version))?;
             }
             by_key.make_room().await?;
         }
-        Ok(Replay { client, id, by_key: by_key.finish().await?, by_time, watches, around: [None, None] })
+        Ok(Replay { client, id, by_key: by_key.finish().await?, by_time, watches, tables, around: [None, None] })
     }
 
     /// Joins keys up to the next one that has a net change. Returns its index, and its old and new row.
     pub async fn next_net_change(&mut self) -> Result<Option<(IndexKey, State, State)>> {
         while let Some((key, _)) = self.by_key.current() {
             let key = key[..key.len() - TIME_BYTES].to_vec();
-            let (table, index, _) = TableKey::parse(&key).ok_or_else(damaged)?;
+            let (_, index, _) = TableKey::parse(&key).ok_or_else(damaged)?;
+            let table = *self.tables.get(&index).ok_or_else(damaged)?;
             if let Some((old, new)) = self.join(&key, (table, index)).await? {
                 return Ok(Some(((table, index), old, new)));
             }
@@ -231,10 +235,10 @@ impl Replay {
 
     /// The row of a key before the commit, or after it.
     async fn stored(&mut self, key: &[u8], is_after: bool) -> Result<State> {
-        let (table, index, _) = TableKey::parse(key).ok_or_else(damaged)?;
+        let (storage, index, _) = TableKey::parse(key).ok_or_else(damaged)?;
         let (id, rows) = (TxnId(self.id.0 - u64::from(!is_after)), &mut self.around[usize::from(is_after)]);
         rows.take_if(|rows| !rows.span.contains(key));
-        let rows = rows.get_or_insert_with(|| IndexRows::new(&self.client, id, TableKey::span(table, index)));
+        let rows = rows.get_or_insert_with(|| IndexRows::new(&self.client, id, TableKey::span(storage, index)));
         Ok(rows.seek(key).await?.map(Vec::from))
     }
 
@@ -268,10 +272,10 @@ impl Replay {
     }
 }
 
-fn add_touches(by_key: &mut Sorter, entry: RowEntry) -> Result<()> {
-    let RowEntry { time, table, index, converted_from, touches } = entry;
+fn add_touches(by_key: &mut Sorter, storage: u32, entry: RowEntry) -> Result<()> {
+    let RowEntry { time, table: _, index, converted_from, touches } = entry;
     let origin = converted_from.map_or(Origin::Dml, |from| if from == index { Origin::Fill } else { Origin::Rewrite });
-    let prefixes = [converted_from.unwrap_or(index), index].map(|index| TableKey::prefix(table, index));
+    let prefixes = [converted_from.unwrap_or(index), index].map(|index| TableKey::prefix(storage, index));
     for Touch { side, place, key, overwritten } in touches {
         let mut push = |is_new: bool, keyed: Keyed| {
             let key = [&prefixes[usize::from(is_new)][..], &key, &time.to_be_bytes(), &[u8::from(is_new)]].concat();

@@ -5,7 +5,6 @@ use quorate_planner::catalog::publication::{Publication, Published};
 use quorate_planner::catalog::{CatalogView, DatabaseId, Table, TableId};
 use quorate_storage::Span;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -103,7 +102,7 @@ impl Member {
 
     /// The span of its rows.
     pub fn span(&self) -> Span {
-        TableKey::span(self.table.id.0, self.table.primary.id.0)
+        crate::catalog::rows_span(&self.table)
     }
 
     /// Whether another version of the table has the same rows, and sends them under the same name.

@@ -295,6 +295,12 @@ pub const DEFINITIONS: &[Definition] = &[
     int("geqo_threshold", "12", (2, MAX), "Sets the threshold of FROM items beyond which GEQO is used."),
     int("gin_fuzzy_search_limit", "0", (0, MAX), "Sets the largest exact result of a search by GIN."),
     size("gin_pending_list_limit", "4MB", (64, MAX), Unit::Kilobytes, "Sets the size of a GIN index's pending list."),
+    word(
+        "group_by_schema",
+        "auto",
+        &["auto", "on", "off"],
+        "Keeps new tables together with the others of their schema.",
+    ),
     real("hash_mem_multiplier", "2", (1.0, 1000.0), "Multiple of work_mem to use for hash tables."),
     define("hnsw.ef_search", "40", Kind::Integer(1, 1_000), "Sets the effort of a search of a vector index."),
     word("hnsw.iterative_scan", "off", &["off", "relaxed_order", "strict_order"], ALWAYS_ITERATIVE),

@@ -15,7 +15,7 @@ use quorate_storage::Span;
 use quorate_storage::large_value::references;
 use quorate_txn::{Scan, Transaction};
 use quorate_types::error::Result;
-use quorate_types::row::{TableKey, decode_needed, is_unread};
+use quorate_types::row::{decode_needed, is_unread};
 use quorate_types::{Type, Value, interrupt};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -85,7 +85,7 @@ pub(super) async fn of(
             }
         }
         let mut reader = Reader { txn: &mut *txn, sample: &mut sample, columns, blank };
-        reader.read_table(TableKey::span(leaf.id.0, leaf.primary.id.0), cluster).await?;
+        reader.read_table(crate::catalog::rows_span(leaf), cluster).await?;
     }
     Ok(sample)
 }
@@ -93,7 +93,7 @@ pub(super) async fn of(
 /// Whether the tables together have at least so many rows.
 pub(super) async fn has_rows(txn: &mut Transaction, leaves: &[Arc<Table>], mut rows: u64) -> Result<bool> {
     for leaf in leaves {
-        let mut rest = Some(TableKey::span(leaf.id.0, leaf.primary.id.0));
+        let mut rest = Some(crate::catalog::rows_span(leaf));
         while let Some(span) = rest.filter(|_| rows > 0) {
             let page = txn.loading_nothing().scan(look_at(span, rows)).await?;
             (rows, rest) = (rows.saturating_sub(page.pairs.len() as u64), page.resume);

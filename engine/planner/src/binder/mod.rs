@@ -297,7 +297,9 @@ impl<'a> Binder<'a> {
                 CopySource::Table { name, columns } if !copy.to => self.copy_from(name, columns, copy),
                 source => self.copy_to(source, &copy.format),
             },
-            StatementKind::SplitAt { table, rows, unpins } => self.split_at(table, rows, *unpins),
+            StatementKind::SplitAt { relation, is_index, rows, unpins } => {
+                self.split_at((relation, *is_index), rows, *unpins)
+            }
             StatementKind::ShowRanges { table } => self.show_ranges(table.as_ref()),
             StatementKind::Notify { channel, payload } => {
                 self.tag = "NOTIFY";

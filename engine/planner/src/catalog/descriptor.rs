@@ -1,7 +1,7 @@
 //! Descriptors: the definition of each object, as plain data that is stored in rows and shared by plans.
 //!
 //! Ids are OIDs: one counter for databases, schemas, tables, indexes, sequences, constraints and roles, from
-//! [`FIRST_USER_OID`] on, so that `pg_class.oid` and the keys of tables use the same numbers. A column's id is its
+//! [`FIRST_USER_OID`] on, so that `pg_class.oid` and the keys of tables use the same numbers, except in groups. A column's id is its
 //! `attnum`: from 1 in each table, never used again after DROP COLUMN; rows carry column ids.
 //!
 //! Invariant: every table has a primary index; a table without a primary key has one over a hidden `rowid` column.
@@ -148,6 +148,8 @@ pub struct Table {
     /// The declared replica identity. [`super::CatalogView::replica_identity`] has the one in effect.
     pub identity: super::ReplicaIdentity,
     pub provenance: Provenance,
+    /// The group among whose keys its own lie. That of a partitioned table is passed on to its partitions.
+    pub group: Option<super::Group>,
 }
 
 /// Why a table has its present primary index. Logical replication tells its consumers different things in each case.
@@ -170,7 +172,7 @@ tagged! {
     struct Table {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
-        40 partitioning, 41 partition_of, 42 security, 43 links, 44 options, 45 identity, 46 provenance,
+        40 partitioning, 41 partition_of, 42 security, 43 links, 44 options, 45 identity, 46 provenance, 47 group,
         20 view, 30 triggers,
     }
 }

@@ -11,6 +11,7 @@
 //! ```text
 //!   descriptors    descriptor.rs, kind.rs, index.rs, partition.rs, links.rs, missing.rs, view_definition.rs,
 //!                  user_type.rs, routine.rs, trigger.rs, search_trigger.rs, extension.rs, operator_class.rs, not_null.rs
+//!   keys           group.rs (tables whose keys are neighbours)
 //!   one version    catalog_view/, basis.rs (the look-ups of a plan), system/ (system tables)
 //!   names          path.rs (search path), names.rs (`reg*` types), written_type.rs (built-in types)
 //!   stored SQL     stored.rs (name references), spelling.rs (current names), definition.rs (constants)
@@ -31,6 +32,7 @@ pub mod definition;
 pub mod depend;
 mod descriptor;
 pub mod extension;
+mod group;
 mod index;
 mod kind;
 mod links;
@@ -70,6 +72,7 @@ pub use descriptor::{
     Table, TableId,
 };
 pub use extension::Extension;
+pub use group::Group;
 pub(crate) use index::integer_option;
 pub use index::{Clash, Deferral, Grouping, IndexMethod, KeyExpression, VectorKey};
 pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
@@ -78,7 +81,7 @@ pub use missing::MissingValue;
 pub use names::{CatalogNames, parse_qualified};
 pub use object::{Dependency, Object, Part, Tie};
 pub use operator_class::OperatorClass;
-pub use partition::{Datum, KeyOrder, Partition, PartitionBound, PartitionKey, Partitioning};
+pub use partition::{Datum, KeyOrder, MAX_PARTITIONS, Partition, PartitionBound, PartitionKey, Partitioning};
 pub use path::{SearchPath, TEMPORARY_SCHEMA};
 pub use policy::{Policy, RowSecurity};
 pub use quorate_types::identifier::{closest, quote_ident};

@@ -22,6 +22,9 @@ use quorate_types::{Collation, Type, Value, row};
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
+/// Maximum partitions of one table. Each plan over the table looks at all of them.
+pub const MAX_PARTITIONS: usize = 4_096;
+
 tagged! { enum PartitionStrategy { 0 Range, 1 List, 2 Hash } }
 
 /// The key of a partitioned table, and its partitions.
@@ -142,6 +145,11 @@ impl Datum {
         Datum { key: vec![if greatest { u8::MAX } else { 0 }], row: Vec::new() }
     }
 
+    /// The bytes by which it is compared.
+    pub(super) fn key(&self) -> &[u8] {
+        &self.key
+    }
+
     /// Whether it is MAXVALUE.
     pub fn is_greatest(&self) -> bool {
         self.key == [u8::MAX]
@@ -249,15 +257,14 @@ impl Partitioning {
     /// The index of the partition that has the rows with this key.
     pub fn route(&self, key: &[Value]) -> Option<usize> {
         let bounded = &self.partitions[..self.partitions.len() - usize::from(self.default_partition().is_some())];
-        let mut wanted = Vec::new();
-        self.keys.iter().zip(key).for_each(|(part, value)| part.encode(value, self.is_exact, &mut wanted));
         let found = match self.strategy {
             PartitionStrategy::List => {
-                let listed = self.listed.0.get_or_init(|| self.sorted_lists());
+                let (listed, wanted) = (self.listed.0.get_or_init(|| self.sorted_lists()), self.encoded(key));
                 listed.binary_search_by(|(value, _)| value.cmp(&wanted)).ok().map(|at| listed[at].1)
             }
             PartitionStrategy::Range if key.iter().any(Value::is_null) => None,
             PartitionStrategy::Range => {
+                let wanted = self.encoded(key);
                 let reaches = |bound: &[Datum]| bytes(bound).le(wanted.iter().copied());
                 let at = bounded.partition_point(|it| matches!(&it.bound, PartitionBound::Range(_, to) if reaches(to)));
                 bounded
@@ -269,6 +276,14 @@ impl Partitioning {
             PartitionStrategy::Hash => place_of_hash(bounded, hash_of_spellings(key)),
         };
         found.or((bounded.len() < self.partitions.len()).then_some(bounded.len()))
+    }
+
+    fn encoded(&self, key: &[Value]) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(32);
+        for (place, value) in key.iter().enumerate().take(self.keys.len()) {
+            self.keys[place].encode(value, self.is_exact, &mut bytes);
+        }
+        bytes
     }
 
     /// Whether a row's partition follows from comparisons of its key. If not, a query has to look in all.

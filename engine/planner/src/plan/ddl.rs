@@ -147,11 +147,11 @@ pub enum Ddl {
         restart_identity: bool,
         cascade: bool,
     },
-    /// ALTER TABLE ... SPLIT AT VALUES.
+    /// ALTER TABLE or INDEX ... SPLIT AT VALUES.
     SplitAt {
         table: Arc<Table>,
-        /// The index that is split.
-        index: IndexId,
+        /// The index that ALTER INDEX names.
+        index: Option<IndexId>,
         /// Values of the first key columns, cast to their types, one row per split; none for UNSPLIT ALL.
         rows: Vec<Vec<Expr>>,
         /// Whether the statement is UNSPLIT, which lets merges remove the boundaries.

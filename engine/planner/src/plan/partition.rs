@@ -78,6 +78,8 @@ pub enum PartitionDdl {
     Create {
         table: Box<CreateTable>,
         of: Option<(Arc<Table>, NewBound)>,
+        /// PARTITIONS: the names of the hash partitions that are made with it, by their remainders.
+        partitions: Vec<String>,
     },
     Attach {
         parent: Arc<Table>,

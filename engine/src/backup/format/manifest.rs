@@ -109,7 +109,7 @@ impl PieceWriter {
         self.buffer.extend_from_slice(key);
         self.buffer.extend_from_slice(value.unwrap_or_default());
         self.versions += 1;
-        let index = TableKey::parse(key).map(|(table, index, _)| (table, index));
+        let index = TableKey::parse(key).map(|(storage, index, _)| (storage, index));
         if index != self.indexes.last().copied() {
             self.indexes.extend(index);
         }

@@ -41,7 +41,9 @@ impl Session {
         for name in names {
             tables.extend(view.leaves_of(&self.owned_table(&view, name)?));
         }
-        let mut spans = Vec::from_iter(tables.iter().map(|it| (full_name(&view, it), TableKey::table_span(it.id.0))));
+        // The tables of a group share their ranges.
+        let span_of = |table: &Table| TableKey::table_span(table.storage_id());
+        let mut spans = Vec::from_iter(tables.iter().map(|it| (full_name(&view, it), span_of(it))));
         if names.is_empty() {
             tables
                 .extend(view.tables().filter(|it| it.plain_view().is_none() && !view.is_temporary(it.schema)).cloned());

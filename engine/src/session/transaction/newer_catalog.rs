@@ -14,7 +14,6 @@ use crate::error::{Error, SqlState};
 use crate::session::cancel::unless_stopped;
 use crate::session::{Gateway, Session};
 use quorate_planner::catalog::{CatalogView, Column, Shared, Table};
-use quorate_storage::Span;
 use quorate_txn::{Isolation, Scan, Transaction, TxnOptions};
 use quorate_types::row::TableKey;
 use std::sync::Arc;
@@ -86,7 +85,7 @@ async fn rows_fit(txn: &mut Transaction, known: &CatalogView, newest: &CatalogVi
             (Some(Shared::Table(old)), Some(Shared::Table(new))) => keeps_rows(old, new),
             // A large table is filled before it is committed, so S may show a part of it.
             (None, Some(Shared::Table(new))) => {
-                let rows = Span::new(TableKey::prefix(new.id.0, 0), TableKey::prefix(new.id.0 + 1, 0));
+                let rows = TableKey::span(new.storage_id(), new.primary.id.0);
                 txn.scan(Scan { limit: Some(1), looks_only: true, ..Scan::all(rows) }).await?.pairs.is_empty()
             }
             _ => true,

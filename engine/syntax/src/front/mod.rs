@@ -474,20 +474,21 @@ fn lock_mode(cursor: &mut Cursor<'_>) -> Result<super::TableLock> {
     modes.into_iter().find(|(words, _)| cursor.eat(words)).map(|(_, mode)| mode).ok_or_else(|| cursor.unexpected())
 }
 
-/// `ALTER TABLE name SPLIT AT VALUES`: three tokens, then a name of one to five tokens, then SPLIT AT; the same for UNSPLIT.
+/// `ALTER TABLE name SPLIT AT VALUES`: three tokens, then a name of one to five tokens, then SPLIT AT; the same for INDEX and UNSPLIT.
 fn is_split(cursor: &Cursor<'_>) -> bool {
     let is_at = |ahead: usize| {
         let mut forms = [("split", "at"), ("unsplit", "at"), ("unsplit", "all")].into_iter();
         forms.any(|(first, second)| cursor.is_word(ahead, first) && cursor.is_word(ahead + 1, second))
     };
-    cursor.is_word(1, "table") && (3..=7).any(is_at)
+    (cursor.is_word(1, "table") || cursor.is_word(1, "index")) && (3..=7).any(is_at)
 }
 
 fn split(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
-    cursor.expect("alter table")?;
-    let table: ast::ObjectName = cursor.object_name()?;
+    let is_index = cursor.is_word(1, "index");
+    cursor.expect(if is_index { "alter index" } else { "alter table" })?;
+    let relation: ast::ObjectName = cursor.object_name()?;
     if cursor.eat("unsplit all") {
-        return Ok(StatementKind::SplitAt { table, rows: Vec::new(), unpins: true });
+        return Ok(StatementKind::SplitAt { relation, is_index, rows: Vec::new(), unpins: true });
     }
     let unpins = cursor.eat("unsplit");
     cursor.expect(if unpins { "at values" } else { "split at values" })?;
@@ -495,7 +496,7 @@ fn split(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     while cursor.eat_token(&Token::Comma) {
         rows.push(cursor.exprs()?);
     }
-    Ok(StatementKind::SplitAt { table, rows, unpins })
+    Ok(StatementKind::SplitAt { relation, is_index, rows, unpins })
 }
 
 #[cfg(test)]

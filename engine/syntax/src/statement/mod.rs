@@ -171,10 +171,11 @@ pub enum StatementKind {
     },
     /// CLOSE; `None` is ALL.
     CloseCursor(Option<String>),
-    /// ALTER TABLE ... SPLIT AT VALUES.
+    /// ALTER TABLE or INDEX ... SPLIT AT VALUES.
     SplitAt {
-        /// The table.
-        table: ast::ObjectName,
+        /// The table or index.
+        relation: ast::ObjectName,
+        is_index: bool,
         /// One row of key values per split; none for UNSPLIT ALL.
         rows: Vec<Vec<ast::Expr>>,
         /// Whether the statement is UNSPLIT, which lets merges remove the boundaries.

@@ -68,6 +68,8 @@ pub struct CreatePartitioned {
     pub create: ast::CreateTable,
     pub likes: Vec<Like>,
     pub by: Option<(PartitionStrategy, Vec<ast::Expr>)>,
+    /// PARTITIONS: the number of hash partitions that are made with the table.
+    pub count: Option<u64>,
     pub of: Option<(ObjectName, BoundSpec)>,
     /// Options for columns that a partition has from its parent.
     pub options: Vec<(ast::Ident, Vec<ast::ColumnOptionDef>)>,
@@ -105,10 +107,13 @@ pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         tokens.remove(only);
         return Ok(definition(PartitionStatement::IndexOnly(Box::new(statement(cursor, &tokens)?))));
     }
-    let (mut by, mut of, mut options) = (None, None, Vec::new());
+    let (mut by, mut count, mut of, mut options) = (None, None, None, Vec::new());
     if let Some((start, _)) = find(&tokens, "partition", "by") {
         let mut clause = cursor.over(&tokens[start..]);
         by = Some(partition_by(&mut clause)?);
+        if clause.eat("partitions") {
+            count = Some(clause.parse(|parser| parser.parse_literal_uint())?);
+        }
         let end = tokens.len() - clause.left();
         tokens.drain(start..end);
     }
@@ -132,7 +137,7 @@ pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         create.constraints.extend(take_keys(column, options));
     }
     likes.extend(of.iter().map(|(parent, _)| Like::of_parent(parent.clone())));
-    Ok(definition(PartitionStatement::Create(Box::new(CreatePartitioned { create, likes, by, of, options }))))
+    Ok(definition(PartitionStatement::Create(Box::new(CreatePartitioned { create, likes, by, count, of, options }))))
 }
 
 /// Takes the keys out of the options of an inherited column, as constraints of the table.

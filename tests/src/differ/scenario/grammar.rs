@@ -42,6 +42,15 @@ impl Default for Grammar {
 }
 
 impl Grammar {
+    /// Adds the rules that make most tables partitions in groups.
+    #[must_use]
+    pub fn with_groups(mut self) -> Grammar {
+        for (name, templates) in parse(include_str!("rules/groups.txt")) {
+            self.rules.entry(name).or_default().extend(templates);
+        }
+        self
+    }
+
     /// Reads a folder like `rules/`.
     ///
     /// # Errors

@@ -13,10 +13,11 @@ use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::user_type::definer;
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, DatabaseId, DefaultAcl, Descriptor, FIRST_USER_OID, ForeignKey, Membership, Name, NameKind,
-    Ownership, POSTGRES_ROLE, Reference, Role, RoleId, RoleRecord, SchemaId, Sequence, SequenceId, Shared, Stored,
-    Table, View, id_within, renumbered_oid,
+    CatalogView, ColumnId, DatabaseId, DefaultAcl, Descriptor, FIRST_USER_OID, ForeignKey, Group, Membership, Name,
+    NameKind, Ownership, POSTGRES_ROLE, Reference, Role, RoleId, RoleRecord, SchemaId, Sequence, SequenceId, Shared,
+    Stored, Table, View, id_within, renumbered_oid,
 };
+use quorate_storage::Feature;
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result};
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,7 +51,7 @@ pub async fn plan(client: &Client, choice: Choice<'_>, caller: RoleId) -> Result
     copier.settle_tables()?;
     copier.rename();
     copier.number(client).await?;
-    copier.copy_descriptors()?;
+    copier.copy_descriptors(client.version().has(Feature::StorageIds))?;
     copier.resume_sequences(client).await?;
     copier.admit_tables()?;
     Ok(copier.finish())
@@ -204,10 +205,29 @@ impl Copier<'_> {
         self.ids.get(&id).copied().unwrap_or(id)
     }
 
-    fn copy_descriptors(&mut self) -> Result<()> {
+    /// The group of a table's copy. Its definition has the IDs of this cluster, so that the copy lies with the tables that
+    /// exist here, and with those that are created later.
+    fn group(&self, old: &Table) -> Option<Group> {
+        let catalog = &self.choice.image.catalog;
+        let schema = |table: &Table| SchemaId(self.id(table.schema.0));
+        let of_schema = |table: &Table| {
+            (table.group == Some(Group::of_schema(table.schema))).then(|| Group::of_schema(schema(table)))
+        };
+        let before = catalog.schema(old.schema)?.database;
+        let database = self.choice.target.schema(schema(old)).map_or(DatabaseId(self.id(before.0)), |it| it.database);
+        let of_root = catalog.ancestors(old).last().and_then(|root| of_schema(root));
+        let of_tree = || of_root.or_else(|| catalog.group_by_bounds(old, database));
+        let own = || of_schema(old).or(old.group.filter(|_| database == before));
+        old.partitioning.is_none().then(of_tree).flatten().or_else(own)
+    }
+
+    fn copy_descriptors(&mut self, has_groups: bool) -> Result<()> {
         let (image, target) = (self.choice.image, self.choice.target);
         for (id, descriptor) in std::mem::take(&mut self.descriptors) {
             let mut copy = descriptor.renumbered(&mut |id| self.id(id))?;
+            if let Descriptor::Table(table) = &mut copy {
+                table.group = image.catalog.get::<Table>(id).filter(|_| has_groups).and_then(|old| self.group(old));
+            }
             if let (Descriptor::Role(old), Descriptor::Role(new)) = (&descriptor, &mut copy) {
                 new.record = self.role_record(&old.record);
                 // A listener that asks for passwords must not lock out the role that restores.
@@ -280,7 +300,7 @@ impl Copier<'_> {
             }
             if old.plain_view().is_none() && old.partitioning.is_none() {
                 let recheck = comparison.recheck(new, old, is_copy);
-                self.restoration.tables.insert((old.id.0, old.primary.id.0), (Table::clone(new), recheck));
+                self.restoration.tables.insert((old.storage_id(), old.primary.id.0), (Table::clone(new), recheck));
             }
         }
         Ok(())

@@ -29,7 +29,7 @@ pub async fn plan(client: &Client, choice: &Choice<'_>, root: TableId) -> Result
             (table.primary.has_shapes, table.primary.key_version) = (old.primary.has_shapes, old.primary.key_version);
             let mut recheck = comparison.recheck(new, old, |_| false);
             recheck.bounds = !comparison.keeps_bounds(new);
-            restoration.tables.insert((*id, old.primary.id.0), (table.clone(), recheck));
+            restoration.tables.insert((old.storage_id(), old.primary.id.0), (table.clone(), recheck));
         }
         tables.insert(table.id, table);
     }

@@ -42,13 +42,13 @@ async fn replay(
 ) -> Result<BTreeMap<IndexKey, u64>> {
     let tables = restoration.tables.iter();
     let mut prefixes: BTreeMap<_, _> =
-        tables.map(|(old, (new, _))| (*old, (TableKey::prefix(new.id.0, new.primary.id.0), 0))).collect();
+        tables.map(|(old, (new, _))| (*old, (new.key_prefix(new.primary.id), 0))).collect();
     source.want(&Vec::from_iter(prefixes.keys().copied()));
     let (mut batch, mut key, mut chunks) = (WriteBatch::default(), Vec::new(), ChunkCommitter::new(client));
     while let Some(writes) = source.next().await? {
         for (old, value) in &writes {
-            let Some((table, index, columns)) = TableKey::parse(old) else { continue };
-            let Some((prefix, count)) = prefixes.get_mut(&(table, index)) else { continue };
+            let Some((storage, index, columns)) = TableKey::parse(old) else { continue };
+            let Some((prefix, count)) = prefixes.get_mut(&(storage, index)) else { continue };
             *count += 1;
             key.clone_from(prefix);
             key.extend_from_slice(columns);

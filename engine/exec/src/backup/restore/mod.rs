@@ -48,7 +48,7 @@ use quorate_types::error::{Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The table id and index id that begin the keys of a primary index.
+/// The storage ID and the index ID that begin the keys of a primary index.
 pub type IndexKey = (u32, u32);
 
 /// The rows of the image that is restored.
@@ -130,7 +130,7 @@ impl Restoration {
         context.txn.rely_on(&relied);
         // The worker of a vector index needs its descriptor, so the notes that were loaded count as those of this commit.
         for (table, _) in self.tables.values() {
-            for space in table.indexes.iter().filter_map(|index| Space::of(table.id, index)) {
+            for space in table.indexes.iter().filter_map(|index| Space::of(table, index)) {
                 context.env.facts.state.notes.wrote(&space, self.rows as usize);
             }
         }

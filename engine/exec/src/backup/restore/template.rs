@@ -120,7 +120,7 @@ struct Rows {
 #[async_trait]
 impl RowSource for Rows {
     fn want(&mut self, indexes: &[IndexKey]) {
-        self.spans = indexes.iter().rev().map(|(table, index)| TableKey::span(*table, *index)).collect();
+        self.spans = indexes.iter().rev().map(|(storage, index)| TableKey::span(*storage, *index)).collect();
     }
 
     async fn next(&mut self) -> Result<Option<Vec<(Bytes, Option<Bytes>)>>> {

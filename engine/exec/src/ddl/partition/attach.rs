@@ -9,7 +9,7 @@ use crate::function::shown_stored;
 use quorate_planner::binder::splits_above;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
-    Column, Datum, IndexId, Object, Partition, PartitionBound, Partitioning, Table, TableId,
+    Column, Datum, IndexId, MAX_PARTITIONS, Object, Partition, PartitionBound, Partitioning, Table, TableId,
 };
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_planner::plan::partition::{NewBound, NewDatum};
@@ -17,8 +17,6 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Maximum partitions of one table. Each plan over the table looks at all of them.
-const MAX_PARTITIONS: usize = 4_096;
 /// Maximum levels of partitions below a table.
 const MAX_DEPTH: usize = 16;
 
@@ -40,6 +38,9 @@ pub async fn attach(
     refuse_columns(writer.context.env, &parent, &child, is_new)?;
     let bound = computed(writer.context, &partitioning, bound).await?;
     refuse_bound(writer, &partitioning, &child, &bound)?;
+    // Consumers would take the new primary index of a published table for a loss of its rows.
+    let mut movable = writer.view.leaves_of(&child);
+    movable.retain(|leaf| is_new || !writer.is_recorded(leaf));
     enter(writer, &parent, &child, bound).await?;
     inherit::refuse_equal_triggers(writer, child.id, |_| true)?;
     if let Some(leaf) = first_misplaced(writer, child.id).await? {
@@ -52,6 +53,10 @@ pub async fn attach(
         let message =
             format!("updated partition constraint for default partition \"{leaf}\" would be violated by some row");
         return fail(SqlState::CHECK_VIOLATION, message);
+    }
+    for leaf in movable {
+        let leaf = writer.table(leaf.id)?;
+        Box::pin(writer.join_group(&leaf)).await?;
     }
     Box::pin(inherit::into_tree(writer, child.id, true)).await
 }

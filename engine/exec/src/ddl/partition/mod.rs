@@ -12,11 +12,15 @@ mod inherit;
 
 use super::writer::Writer;
 use super::{alter, create};
-use quorate_planner::catalog::{CatalogView, Index, Table};
+use quorate_planner::binder::BindContext;
+use quorate_planner::catalog::{CatalogView, Index, SearchPath, TEMPORARY_SCHEMA, Table, TableId, quote_ident};
+use quorate_planner::optimizer::Options;
 use quorate_planner::plan::ddl::AlterAction;
 use quorate_planner::plan::partition::PartitionDdl;
+use quorate_planner::plan::{Ddl, PlanBody};
+use quorate_planner::{compile, parser};
 use quorate_storage::mutation::planted;
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -29,11 +33,15 @@ pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> 
     // Later steps read the rows that earlier ones wrote.
     writer.in_block |= !matches!(ddl, PartitionDdl::Index { .. });
     match ddl {
-        PartitionDdl::Create { table, of } => {
+        PartitionDdl::Create { table, of, partitions } => {
             let id = Box::pin(create::make_table(writer, table)).await?;
             inherit::refuse_keys(&*writer.table(id)?)?;
             if let Some((parent, bound)) = of {
                 Box::pin(attach::attach(writer, parent.id, id, bound, true)).await?;
+            }
+            for (remainder, name) in partitions.iter().enumerate() {
+                let partition = hash_partition(writer, id, name, (partitions.len(), remainder))?;
+                Box::pin(run(writer, &partition)).await?;
             }
         }
         PartitionDdl::Attach { parent, child, bound } => {
@@ -62,6 +70,30 @@ pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> 
         writer.change(table.id.0, |_| ()).await?;
     }
     Ok(())
+}
+
+/// Binds the creation of one partition of PARTITIONS, as if it were a statement of its own. It needs no other rights than its parent.
+fn hash_partition(
+    writer: &Writer<'_, '_>,
+    parent: TableId,
+    name: &str,
+    (modulus, remainder): (usize, usize),
+) -> Result<PartitionDdl> {
+    let (catalog, parent) = (&*writer.view, writer.table(parent)?);
+    let mut path = SearchPath::clone(&writer.context.env.facts.search_path);
+    let is_temporary = catalog.is_temporary(parent.schema);
+    path.temporary = is_temporary.then_some(parent.schema).or(path.temporary);
+    let schema = if is_temporary { Some(TEMPORARY_SCHEMA) } else { catalog.schema_name(parent.schema) };
+    let [schema, name, parent] = [schema.unwrap_or_default(), name, &parent.name].map(quote_ident);
+    let sql = &format!(
+        "CREATE TABLE {schema}.{name} PARTITION OF {schema}.{parent} FOR VALUES WITH (MODULUS {modulus}, REMAINDER {remainder})"
+    );
+    let unbound = || Error::internal("a partition of PARTITIONS cannot be bound");
+    let context = BindContext { catalog, path: &path, sql, parameters: &[], literals: false, actor: None };
+    let plan = compile::plan(parser::parse(sql)?.first().ok_or_else(unbound)?, context, Options::default())?;
+    let PlanBody::Ddl(ddl) = &plan.body else { return Err(unbound()) };
+    let Ddl::Partition(partition) = &**ddl else { return Err(unbound()) };
+    Ok(PartitionDdl::clone(partition))
 }
 
 /// Invalidates concurrent writes to a default partition that has lost keys to a new one. The change of the parent alone

@@ -7,7 +7,6 @@ use super::{Dropped, describe_then};
 use quorate_planner::catalog::{CatalogView, Dependency, Described, Extension, Object, Part, Shared, Table};
 use quorate_txn::history::{ChangeScan, Interval};
 use quorate_types::error::Result;
-use quorate_types::row::TableKey;
 use quorate_types::{Category, Type};
 use std::sync::Arc;
 
@@ -32,7 +31,7 @@ pub(super) async fn unmet(
         return Ok(Some(format!("It groups by the primary key of table {name}, which is gone.")));
     }
     // The dropping transaction may have written rows under a definition that was never committed.
-    let (spans, after) = (vec![TableKey::table_span(table.id.0)], dropped.txn.read_id());
+    let (spans, after) = (crate::catalog::table_spans(table), dropped.txn.read_id());
     let mut written = ChangeScan::new(Interval { spans, after, upto: dropped.by, old_values: false });
     if table.plain_view().is_none() && written.next(writer.context.client).await?.is_some() {
         return Ok(Some(format!("Transaction {} changed its rows before it dropped it.", dropped.by)));

@@ -21,7 +21,7 @@ use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
 use quorate_txn::{Columns, Page};
 use quorate_types::error::Result;
-use quorate_types::row::{self, TableKey};
+use quorate_types::row;
 use quorate_types::{Value, interrupt};
 use std::collections::VecDeque;
 
@@ -129,7 +129,7 @@ fn of_search(search: &Search, table: &Table, env: &Env, lists: &mut Vec<List>) -
     let (parts, needed) = match search {
         Search::Key(key) => {
             let wanted = wanted(key.class, key.test, &env.eval_all(&key.operands, &[])?)?;
-            let (index, group) = (TableKey::prefix(table.id.0, key.index.0), env.eval_all(&key.group, &[])?);
+            let (index, group) = (table.key_prefix(key.index), env.eval_all(&key.group, &[])?);
             let prefix = match table.index(key.index).filter(|_| !group.is_empty()) {
                 Some(grouped) => group_prefix(index, grouped.columns.len(), group.iter()),
                 None => key_prefix(index, key.key),
@@ -189,7 +189,7 @@ impl Matches {
         let (Some(search), mut lists) = (&scan.search, Vec::new()) else { return Ok(None) };
         let condition = of_search(search, &scan.table, context.env, &mut lists)?;
         let Some(condition) = condition.narrowing(&|_| false) else { return Ok(None) };
-        let primary = TableKey::prefix(scan.table.id.0, scan.table.primary.id.0);
+        let primary = scan.table.key_prefix(scan.table.primary.id);
         let memory = context.reserve("a search of an inverted index");
         let mut reads_no_rows = layout.key_only.is_some();
         for key in search.keys() {

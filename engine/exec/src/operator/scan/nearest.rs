@@ -139,7 +139,7 @@ impl NearestScan {
 impl Run {
     async fn begin(scan: &Scan, nearest: &Nearest, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Run> {
         let index = scan.table.index(nearest.index);
-        let described = index.and_then(|index| Some((Space::of(scan.table.id, index)?, index.vector_key()?)));
+        let described = index.and_then(|index| Some((Space::of(&scan.table, index)?, index.vector_key()?)));
         let (space, key) = described.ok_or_else(|| Error::internal("a plan names a vector index that is gone"))?;
         let limit = context.env.look(&nearest.wanted, &[])?.as_i64();
         // Where the operators above drop rows by chance, one standard deviation more saves most second batches.

@@ -5,8 +5,6 @@ use crate::cluster::{RangeStatus, Viewer};
 use crate::eval::wall_to_pg;
 use crate::monitor::{CommitSample, Event, HeatBucket, MemoryPart, SERIES, Sample, ScrubStatus, SlowStatement, Work};
 use crate::system::{Rows, oid};
-use quorate_planner::catalog::TableId;
-use quorate_types::row::TableKey;
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
@@ -122,7 +120,7 @@ pub fn heat(rows: &mut Rows<'_>, (buckets, ranges): (Vec<(u64, HeatBucket)>, Vec
 fn heat_bucket(rows: &mut Rows<'_>, node: Value, range: Value, bucket: &HeatBucket) {
     let (view, viewer) = (&rows.env.facts.catalog, Viewer::of(&rows.env.facts));
     let bytes = |key: &[u8]| viewer.sees_values(key).then(|| Value::bytea(key)).into();
-    let Some(table) = TableKey::parse(&bucket.first).and_then(|(table, ..)| view.table(TableId(table))) else { return };
+    let Some(table) = crate::catalog::table_of_key(view, &bucket.first) else { return };
     rows.push([
         ("node_id", node),
         ("time", Value::Timestamptz(bucket.time)),

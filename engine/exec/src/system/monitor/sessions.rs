@@ -103,7 +103,8 @@ fn awaited_locks(waits: &Waits) -> BTreeMap<i32, &'static str> {
 /// The object of a lock, in PostgreSQL's terms.
 #[derive(Clone, Copy)]
 enum Target {
-    Row(u32),
+    /// The storage ID and the index of its key.
+    Row(u32, u32),
     Table(u32),
     /// Database, key, and the number of arguments that the key was made of.
     Advisory(u32, u64, i16),
@@ -112,7 +113,7 @@ enum Target {
 impl Target {
     fn lock_type(self) -> &'static str {
         match self {
-            Target::Row(_) => "tuple",
+            Target::Row(..) => "tuple",
             Target::Table(_) => "relation",
             Target::Advisory(..) => "advisory",
         }
@@ -124,7 +125,7 @@ fn target(lock: &Locked) -> Option<(Target, &'static str)> {
     let is_shared = matches!(lock.mode, Some(LockMode::Share | LockMode::KeyShare));
     let plain = if is_shared { "ShareLock" } else { "ExclusiveLock" };
     let [NAMED_PREFIX, b'l', kind, name @ ..] = lock.key.as_slice() else {
-        return Some((Target::Row(TableKey::parse(&lock.key)?.0), plain));
+        return TableKey::parse(&lock.key).map(|(storage, index, _)| (Target::Row(storage, index), plain));
     };
     let (id, rest) = name.split_first_chunk().map(|(id, rest)| (u32::from_be_bytes(*id), rest))?;
     let advisory =
@@ -160,7 +161,11 @@ fn lock(rows: &mut Rows<'_>, (target, mode): (Target, &str), pid: Option<i32>, g
     let view = &rows.env.facts.catalog;
     let database_of = |table| Some(view.schema(view.table(TableId(table))?.schema)?.database.0);
     let (database, relation, key) = match target {
-        Target::Row(table) | Target::Table(table) => (database_of(table), Some(table), None),
+        Target::Row(storage, index) => {
+            let table = view.table_of_keys(storage, index).map(|table| table.id.0);
+            (table.and_then(database_of), table, None)
+        }
+        Target::Table(table) => (database_of(table), Some(table), None),
         Target::Advisory(database, key, arguments) => (Some(database), None, Some((key, arguments))),
     };
     rows.push([

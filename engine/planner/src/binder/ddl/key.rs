@@ -297,7 +297,12 @@ pub fn index_name(catalog: &crate::catalog::CatalogView, table: &Table, index: &
     numbered(&table.name, columns.as_deref(), label, &is_taken)
 }
 
-fn numbered(first: &str, second: Option<&str>, label: &str, is_taken: &dyn Fn(&str) -> bool) -> String {
+pub(in crate::binder) fn numbered(
+    first: &str,
+    second: Option<&str>,
+    label: &str,
+    is_taken: &dyn Fn(&str) -> bool,
+) -> String {
     let labels = std::iter::once(label.to_owned()).chain((1..).map(|number| format!("{label}{number}")));
     let mut names = labels.map(|label| object_name(first, second, &label));
     names.find(|name| !is_taken(name)).unwrap_or_default()

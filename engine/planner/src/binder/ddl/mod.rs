@@ -4,7 +4,8 @@
 //!   tables        create.rs, like.rs, temporary.rs, alter.rs, alter_type.rs, foresee.rs (the effect of an action)
 //!   columns       generated.rs, identity.rs
 //!   constraints   key.rs (PRIMARY KEY, UNIQUE), key_change.rs, constraint.rs (CHECK, foreign keys), not_null.rs
-//!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX), index_vector.rs
+//!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX), index_vector.rs,
+//!                 split.rs (SPLIT AT)
 //!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs, collation.rs
 //!   replication   publication.rs, publication_entry.rs, replica_identity.rs
 //!   any object    drop.rs (DROP and TRUNCATE), comment.rs
@@ -42,6 +43,7 @@ mod publication;
 mod publication_entry;
 mod replica_identity;
 mod sequence;
+mod split;
 mod storage;
 mod temporary;
 mod user_type;
@@ -54,7 +56,6 @@ use crate::catalog::{Relation, SchemaId, system};
 use crate::parser::{Change, Definition, RoleSpec};
 use crate::plan::{Ddl, Need};
 use drop::Drop;
-use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Statement as S};
 use sqlparser::tokenizer::Span;
@@ -305,35 +306,6 @@ impl Binder<'_> {
             }
             _ => Err(Error::unsupported("this form of ALTER SCHEMA is not supported", "Use RENAME TO.")),
         }
-    }
-
-    /// ALTER TABLE t SPLIT AT VALUES: keys of the primary index, or the first columns of them.
-    pub(super) fn split_at(&mut self, name: &ast::ObjectName, rows: &[Vec<ast::Expr>], unpins: bool) -> Result<Bound> {
-        self.tag = "ALTER TABLE";
-        let table = self.table_named(name)?;
-        self.need_relation(&Relation::Table(table.clone()), false);
-        let types: Vec<Type> = table
-            .primary
-            .columns
-            .iter()
-            .filter_map(|key| table.column(key.column))
-            .map(|column| column.ty.clone())
-            .collect();
-        let mut bound = Vec::with_capacity(rows.len());
-        for row in rows {
-            if row.len() > types.len() {
-                let message = format!("SPLIT AT takes at most {} values for table \"{}\"", types.len(), table.name);
-                return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
-            }
-            let mut values = Vec::with_capacity(row.len());
-            for (value, ty) in row.iter().zip(&types) {
-                let expr = self.expr_without_columns(value, "SPLIT AT")?;
-                values.push(self.assign(expr, ty, value)?);
-            }
-            bound.push(values);
-        }
-        let index = table.primary.id;
-        Ok(Bound::Ddl(Box::new(Ddl::SplitAt { table, index, rows: bound, unpins }), None))
     }
 }
 

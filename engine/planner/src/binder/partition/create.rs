@@ -1,9 +1,12 @@
 //! PARTITION BY, PARTITION OF, ATTACH and DETACH PARTITION.
 
+use super::super::ddl::key::numbered;
 use super::super::expr::collation::nondeterministic;
 use super::super::scope::{ident, name_span};
 use super::super::{Binder, Bound};
-use crate::catalog::{ColumnId, IndexId, KeyOrder, PartitionKey, PartitionStrategy, Partitioning, Relation, Table};
+use crate::catalog::{
+    ColumnId, IndexId, KeyOrder, MAX_PARTITIONS, PartitionKey, PartitionStrategy, Partitioning, Relation, Table,
+};
 use crate::parser::{BoundSpec, CreatePartitioned, PartitionStatement};
 use crate::plan::ddl::CreateTable;
 use crate::plan::partition::{NewBound, NewDatum, PartitionDdl};
@@ -12,6 +15,7 @@ use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, ObjectName, Spanned};
 use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Maximum columns of a partition key, as in PostgreSQL.
@@ -77,7 +81,7 @@ impl Binder<'_> {
         }
     }
 
-    fn owned_index(&mut self, name: &ObjectName) -> Result<(Arc<Table>, IndexId)> {
+    pub(in crate::binder) fn owned_index(&mut self, name: &ObjectName) -> Result<(Arc<Table>, IndexId)> {
         let relation = self.relation(name)?;
         self.need_relation(&relation, false);
         match relation {
@@ -89,7 +93,7 @@ impl Binder<'_> {
     }
 
     fn create_partitioned(&mut self, statement: &CreatePartitioned) -> Result<Ddl> {
-        let CreatePartitioned { create, likes, by, of, options } = statement;
+        let CreatePartitioned { create, likes, by, count, of, options } = statement;
         let hint = "Create the table, and fill it with INSERT.";
         self.refuse(create.query.is_some(), "PARTITION BY with AS", hint, name_span(&create.name))?;
         let parent = of.as_ref().map(|(parent, _)| self.partitioned(parent)).transpose()?;
@@ -107,7 +111,28 @@ impl Binder<'_> {
             Some((parent, (_, bound))) => Some((parent.clone(), self.new_bound(&parent, bound)?)),
             None => None,
         };
-        Ok(Ddl::Partition(Box::new(PartitionDdl::Create { table: made, of })))
+        let partitions = count.map(|count| self.partition_names(&made, count)).transpose()?.unwrap_or_default();
+        Ok(Ddl::Partition(Box::new(PartitionDdl::Create { table: made, of, partitions })))
+    }
+
+    /// The names of the partitions of PARTITIONS, by their remainders.
+    fn partition_names(&self, table: &CreateTable, count: u64) -> Result<Vec<String>> {
+        if table.partitioning.as_ref().is_none_or(|it| it.strategy != PartitionStrategy::Hash) {
+            return invalid("PARTITIONS needs PARTITION BY HASH");
+        }
+        if !(1..=MAX_PARTITIONS as u64).contains(&count) {
+            let message = format!("the number of partitions must be between 1 and {MAX_PARTITIONS}");
+            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+        }
+        let mut taken = BTreeSet::from([table.name.clone()]);
+        let mut name = |remainder: u64| {
+            let is_taken =
+                |name: &str| taken.contains(name) || self.context.catalog.relation_in(table.schema, name).is_some();
+            let name = numbered(&table.name, None, &format!("p{remainder}"), &is_taken);
+            taken.insert(name.clone());
+            name
+        };
+        Ok((0..count).map(&mut name).collect())
     }
 
     /// The options of a column that a new partition has from its parent.

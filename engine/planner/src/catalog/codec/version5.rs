@@ -1,4 +1,4 @@
-//! The parts of PostgreSQL 16 to 18 that descriptors can hold, and that nodes of cluster version 5 lack.
+//! The parts of descriptors that nodes of cluster version 5 lack: those of PostgreSQL 16 to 18, and groups.
 
 use super::parts_of;
 use crate::catalog::acl::Rights;
@@ -37,7 +37,8 @@ fn knows_table(table: &Table) -> bool {
         column.is_virtual || column.missing_value().is_ok_and(|value| newer::is_value(&value, &column.ty))
     };
     let mut keys = table.all_indexes().flat_map(|index| &index.columns);
-    !table.columns.iter().any(is_newer)
+    table.group.is_none()
+        && !table.columns.iter().any(is_newer)
         && !table.checks.iter().any(|check| check.is_not_null)
         && !keys.any(|key| key.collation == Collation::C_UTF8.oid())
 }

@@ -6,7 +6,6 @@ use crate::session::Session;
 use quorate_planner::catalog::{CatalogView, Shared};
 use quorate_storage::Span;
 use quorate_txn::{Scan, TxnOptions};
-use quorate_types::row::TableKey;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -82,6 +81,31 @@ fn files(store: &Path, folder: &str) -> Vec<PathBuf> {
     let mut files = entries(&entries(store).into_iter().find(|path| path.is_dir()).unwrap().join(folder));
     files.sort_unstable();
     files
+}
+
+#[tokio::test]
+async fn restored_tables_lie_with_their_groups() {
+    let hashed = |name: &str| format!("CREATE TABLE {name} (id int PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2;");
+    let tenant = "SET group_by_schema = on; CREATE SCHEMA ann; CREATE TABLE ann.a (); CREATE TABLE ann.b ();";
+    let (folder, mut old) = (tempfile::tempdir().unwrap(), Site::with(&(hashed("a") + &hashed("b") + tenant)).await);
+    let store = folder.path().display();
+    old.run("INSERT INTO a SELECT generate_series(1, 9)").await;
+    old.run(&format!("BACKUP INTO '{store}'")).await;
+
+    let mut new = Site::with(&hashed("c")).await;
+    new.run(&format!("RESTORE TABLE a FROM '{store}'")).await;
+    new.run(&format!("RESTORE DATABASE postgres FROM '{store}' AS copy")).await;
+    let mut copy = connect(new.node.gateway(), "copy").await.unwrap();
+    run_all(&mut copy, &[&hashed("d"), "SET group_by_schema = on; CREATE TABLE ann.c ()"]).await;
+    copy.end().await;
+    assert_eq!(new.value("SELECT sum(id) FROM a").await, "45");
+
+    let (catalog, mut groups) = (new.catalog().await, std::collections::BTreeMap::<u32, BTreeSet<String>>::new());
+    for table in catalog.tables().filter(|table| table.group.is_some()) {
+        groups.entry(table.storage_id()).or_default().insert(table.name.clone());
+    }
+    let groups = BTreeSet::from_iter(groups.into_values().map(|names| Vec::from_iter(names).join(" ")));
+    assert_eq!(Vec::from_iter(groups), ["a b c", "a_p0 b_p0 d_p0", "a_p0 c_p0", "a_p1 b_p1 d_p1", "a_p1 c_p1"]);
 }
 
 #[tokio::test]
@@ -343,7 +367,7 @@ async fn check_names_the_rows_that_disagree_with_an_index_or_a_constraint() {
     let (p, t) = (table("p"), table("t"));
     let mut txn = client.begin(TxnOptions::default()).await.unwrap();
     for (table, index, place) in [(&t, &t.indexes[0], 0), (&t, &t.primary, 1), (&p, &p.primary, 2)] {
-        let page = txn.scan(Scan::all(Span::prefix(&TableKey::prefix(table.id.0, index.id.0)))).await.unwrap();
+        let page = txn.scan(Scan::all(Span::prefix(&table.key_prefix(index.id)))).await.unwrap();
         txn.delete(page.pairs[place].0.to_vec());
     }
     txn.commit().await.unwrap();
@@ -370,7 +394,7 @@ async fn check_names_the_rows_outside_of_their_domain_or_partition() {
     let (catalog, client) = (site.catalog().await, site.node.gateway().client.clone());
     let [free, one] = ["free", "one"].map(|name| {
         let table = catalog.tables().find(|table| table.name == name).unwrap();
-        TableKey::prefix(table.id.0, table.primary.id.0)
+        table.key_prefix(table.primary.id)
     });
     let mut txn = client.begin(TxnOptions::default()).await.unwrap();
     let (key, row) = txn.scan(Scan::all(Span::prefix(&free))).await.unwrap().pairs[0].clone();

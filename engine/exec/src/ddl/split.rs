@@ -1,0 +1,31 @@
+//! SPLIT AT and UNSPLIT.
+
+use crate::catalog::index_span;
+use crate::cluster::Boundary;
+use crate::eval::Context;
+use crate::keys::IndexLayout;
+use quorate_planner::catalog::{IndexId, Table};
+use quorate_planner::plan::Expr;
+use quorate_storage::Span;
+use quorate_types::error::{Error, Result};
+
+/// The boundaries to pin or unpin in an index, or else in the table: its rows, or for UNSPLIT ALL each of its indexes.
+pub fn boundaries(
+    context: &Context<'_>,
+    table: &Table,
+    index: Option<IndexId>,
+    rows: &[Vec<Expr>],
+    unpins: bool,
+) -> Result<Vec<Boundary>> {
+    if rows.is_empty() {
+        let indexes = table.all_indexes().filter(|own| index.is_none_or(|index| index == own.id));
+        return Ok(indexes.map(|index| Boundary::Unpin(index_span(table, index.id))).collect());
+    }
+    let index = table.index(index.unwrap_or(table.primary.id));
+    let layout = IndexLayout::new(table, index.ok_or_else(|| Error::internal("a plan names an index that is gone"))?);
+    let key = |row: &Vec<Expr>| {
+        let key = layout.prefix_key(&context.env.eval_all(row, &[])?);
+        Ok(if unpins { Boundary::Unpin(Span::point(&key)) } else { Boundary::Pin(key) })
+    };
+    rows.iter().map(key).collect()
+}
