@@ -19,8 +19,8 @@ SELECT 1
 
 SHOW RANGES FROM TABLE t
 ----
-range_id | start_key | end_key | table_name | lease_holder | replicas | learners | size_mb | lagging
-4 | 10 | ff | t | 1 | {1} | {} | 0 | {}
+range_id | start_key | end_key | table_name | lease_holder | replicas | learners | size_mb | lagging | copies
+4 | 10 | ff | t | 1 | {1} | {} | 0 | {} | {}
 SHOW 1
 
 -- A database alone has no join tokens.

@@ -64,6 +64,6 @@ pub use transaction::{
     Client, CommitProtocol, Committed, Detach, Finish, First, Isolation, Mark, Page, Progress, Reader, Scan, Setup,
     Snapshot, Transaction, TxnOptions, WriteBatch,
 };
-pub use usage::Usage;
+pub use usage::{Traffic, Usage};
 
 use quorate_base::{error, ids};

@@ -1,10 +1,14 @@
-//! Tracks which node sends most of a range's requests, in constant space: one node and one number.
+//! Counts the requests of a range by the node that sends them: exactly since the node last looked ([`Traffic`]), and by votes for
+//! the whole leadership ([`Usage`]), which also show the caller of a range that is seldom used.
 //!
 //! A request from the current candidate adds a vote; one from another node takes three away, and with none left that
 //! node becomes the candidate. So votes accumulate only if more than three of four requests come from one node, and a
 //! range that two nodes use equally favours neither. (A weighted form of the majority vote of Boyer and Moore, 1981.)
 
+use crate::api::{Request, TxnMeta};
+use crate::footprint::Sampler;
 use quorate_storage::NodeId;
+use std::collections::BTreeMap;
 
 /// The cap on votes: more would add no information, and a node that comes later has to overcome them.
 const MOST_VOTES: u32 = 4096;
@@ -35,6 +39,51 @@ impl Usage {
         }
         self.requests
     }
+}
+
+/// The work of a range's leader in some span of time.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Traffic {
+    /// The number of requests of each node.
+    pub requests: BTreeMap<NodeId, u64>,
+    /// Those of them that a node has answered in its own replica, and only reported.
+    pub copy_reads: u64,
+    /// The Raft entries of commits.
+    pub entries: u64,
+    /// The keys that those have written.
+    pub keys: u64,
+}
+
+/// All that a leader records of its use.
+#[derive(Debug, Default)]
+pub(crate) struct Meter {
+    pub usage: Usage,
+    pub traffic: Traffic,
+    pub sampler: Option<Box<Sampler>>,
+}
+
+impl Meter {
+    /// Counts a request, and returns its number.
+    pub fn record(&mut self, meta: &TxnMeta, request: &Request) -> u64 {
+        if let Some(prepare) = request.prepare().filter(|prepare| !prepare.writes.is_empty()) {
+            // Intents take a second entry, which resolves them.
+            let is_alone = matches!(request, Request::CommitOne(_) | Request::CommitOneHolding(..));
+            self.traffic.entries += if is_alone { 1 } else { 2 };
+            self.traffic.keys += prepare.writes.len() as u64;
+        }
+        if let Some(sampler) = &mut self.sampler {
+            sampler.note(meta, request);
+        }
+        let (from, copy_reads) = (NodeId(meta.attempt.gateway), copy_reads(request));
+        *self.traffic.requests.entry(from).or_default() += 1 + copy_reads;
+        self.traffic.copy_reads += copy_reads;
+        self.usage.count(from)
+    }
+}
+
+/// The reads in its node's own replica that a request reports.
+pub(crate) fn copy_reads(request: &Request) -> u64 {
+    if let Request::Promise { reads, .. } = request { (*reads).into() } else { 0 }
 }
 
 #[cfg(test)]

@@ -37,8 +37,12 @@ const ANSWERING: Duration = Duration::from_secs(1);
 
 /// Kind of a call that asks for the gateway's [`quorate_txn::router::Demand`]. Known since `Feature::Demand`.
 pub(crate) const DEMAND: u16 = 0x010b;
-/// Kind of a call that asks how busy the node is; answered by a `u8`, in percent. Known since `Feature::Demand`.
+/// Kind of a call by which 0.4.0 asks how busy the node is; answered by a `u8`, in percent.
 pub(crate) const LOAD: u16 = 0x010c;
+/// Kind of a call that asks for the load of the node and of its ranges. Known since `Feature::LoadReports`.
+pub(crate) const LOAD_REPORT: u16 = 0x0170;
+/// Kind of a call that asks the planner which learners are copies. Known since `Feature::LocalCopies`.
+pub(crate) const COPIES: u16 = 0x0171;
 
 /// Kind of a call that asks for the newest cluster version that the node's release knows; answered by a `u16`. It is sent
 /// whatever the cluster's version: the empty answer of a release before 0.5.0 shows that it is older.
@@ -103,6 +107,8 @@ impl Dispatch {
             SURVEY => codec::encode(&node.report().await?),
             DEMAND => codec::encode(&node.router.demand()),
             LOAD => codec::encode(&node.busy()),
+            LOAD_REPORT => codec::encode(&node.load_report()),
+            COPIES => codec::encode(&node.copies_of_planner(node.id).await?),
             ORDERS => {
                 node.carry_out(codec::decode::<Vec<Order>>(&message.payload).ok()?).await;
                 Vec::new()
@@ -185,7 +191,18 @@ impl Handler for Dispatch {
         }
         if matches!(
             message.kind,
-            LAGGING | LEADS | SURVEY | DEMAND | LOAD | ORDERS | DRAIN | CHECKSUM | DAMAGED | MONITOR
+            LAGGING
+                | LEADS
+                | SURVEY
+                | DEMAND
+                | LOAD
+                | LOAD_REPORT
+                | COPIES
+                | ORDERS
+                | DRAIN
+                | CHECKSUM
+                | DAMAGED
+                | MONITOR
         ) {
             return Box::pin(self.serve_placement(NodeId(from.0), message)).await.unwrap_or_default().into();
         }

@@ -131,6 +131,7 @@ pub(crate) struct Inner {
     /// See [`NodeOptions::peers`].
     peers: BTreeMap<u64, SocketAddr>,
     sizes: Arc<placement::Sizes>,
+    loads: placement::Loads,
     scrubber: health::damage::Scrubber,
     engine: Arc<dyn quorate_storage::Engine>,
     monitor: Arc<quorate_exec::monitor::Monitor>,

@@ -103,6 +103,8 @@ pub enum Kind {
     SlowFsync,
     /// An fsync of a node does not return, while its other work goes on.
     HungFsync,
+    /// Ranges are cut, moved and copied for a small load, during the whole run.
+    Load,
 }
 
 impl Kind {
@@ -154,10 +156,10 @@ impl Kind {
     pub const GREY: [Kind; 6] =
         [Kind::CutLink, Kind::CutOneWay, Kind::CutLinks, Kind::StarvedNode, Kind::SlowFsync, Kind::HungFsync];
 
-    /// [`Kind::LASTING`], [`Kind::ADDED`] and [`Kind::GREY`].
+    /// [`Kind::LASTING`], [`Kind::ADDED`], [`Kind::GREY`] and [`Kind::Load`].
     #[must_use]
     pub fn every() -> Vec<Kind> {
-        [&Kind::LASTING[..], &Kind::ADDED, &Kind::GREY].concat()
+        [&Kind::LASTING[..], &Kind::ADDED, &Kind::GREY, &[Kind::Load]].concat()
     }
 
     /// The kinds without [`Kind::Collect`], for seeds that were found before it existed.
@@ -231,6 +233,7 @@ impl Kind {
             Kind::StarvedNode => "starved-node",
             Kind::SlowFsync => "slow-fsync",
             Kind::HungFsync => "hung-fsync",
+            Kind::Load => "load",
         }
     }
 
@@ -264,6 +267,7 @@ impl fmt::Display for Fault {
 /// Draws a plan of faults of these kinds for a run of about this length.
 #[must_use]
 pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
+    let (load, kinds): (Vec<Kind>, Vec<Kind>) = kinds.iter().partition(|kind| **kind == Kind::Load);
     let (grey, kinds): (Vec<Kind>, Vec<Kind>) = kinds.iter().partition(|kind| Kind::GREY.contains(kind));
     let (added, others): (Vec<Kind>, Vec<Kind>) = kinds.iter().partition(|kind| Kind::ADDED.contains(kind));
     let mut faults = draw(seed, &others, length, 1);
@@ -280,6 +284,10 @@ pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
     }
     // A grey fault doubles the length of a run, so only every other plan with further kinds gets one.
     faults.extend(draw_grey(seed, &grey, length, if kinds.is_empty() { 1.0 } else { 0.5 }));
+    // It makes a run longer too, so beside other kinds only a quarter of the seeds have it.
+    let is_loaded =
+        !load.is_empty() && (kinds.is_empty() || StdRng::seed_from_u64(seed ^ 0x6c6f_6164).random_bool(0.25));
+    faults.extend(is_loaded.then_some(Fault { kind: Kind::Load, at: Duration::ZERO, lasts: length, salt: seed }));
     faults.indirect_sort_by_key(|fault| fault.at);
     faults
 }
@@ -459,7 +467,7 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         // Carried out by the workload, which knows where its tables can be cut.
         Kind::Split | Kind::SplitStorm | Kind::MergeStorm => {}
         // Carried out by the run, which knows the other faults.
-        Kind::SleeperRestart => {}
+        Kind::SleeperRestart | Kind::Load => {}
     }
 }
 

@@ -13,6 +13,7 @@
 //!     fault      what goes wrong, planned from the seed (topology: nodes and replicas that come and go)
 //!       forgetting  old copies and lost state, and the supervisor that restarts their node
 //!       merging    ranges that split and merge again while they are used
+//!       placing    ranges that are cut, moved and copied for their load
 //!       grey     links and nodes that fail by halves, and the progress that is owed meanwhile
 //!       rot      blocks that cannot be read
 //!     majority   ranges that a lost disk and a damaged one have stopped: the status says so, and a recovery brings them back
@@ -45,6 +46,7 @@ mod merging;
 mod mutations;
 mod network;
 mod observer;
+mod placing;
 mod rot;
 mod run;
 pub mod scale;

@@ -10,9 +10,9 @@ use super::client::Nodes;
 use super::fault::{self, Fault, Kind};
 use super::grey;
 use super::majority::{self, Wreck};
-use super::sleepers;
 use super::state::State;
 use super::world::World;
+use super::{placing, sleepers};
 use crate::checker::{replicas, witness};
 use crate::workload::{self, Clients, PROTOCOLS};
 use quorate_bench::target::Target;
@@ -72,6 +72,10 @@ pub struct Plan {
 }
 
 impl Plan {
+    fn is_loaded(&self) -> bool {
+        self.faults.iter().any(|fault| fault.kind == Kind::Load)
+    }
+
     /// The plan of a seed.
     #[must_use]
     pub fn of(seed: u64, workload: &'static str, nodes: usize, steps: u64, kinds: &[Kind]) -> Plan {
@@ -156,6 +160,10 @@ async fn drive(plan: &Plan) -> (Report, Option<Wreck>) {
         if plan.seed % 4 == 3 && WITH_STRINGS.contains(&plan.workload) {
             target.connect(0).await?.query(crate::ALL_VALUES_LARGE).await?;
         }
+        if plan.is_loaded() {
+            world.place_by_load_from(placing::RATE);
+            placing::set_up(target.as_ref()).await?;
+        }
         workload.set_up(target.as_ref()).await
     };
     match tokio::time::timeout(PATIENCE, set_up).await {
@@ -186,7 +194,8 @@ async fn play(
     workload: &Arc<dyn workload::Workload>,
     report: &mut Report,
 ) -> Result<(), String> {
-    let clients = Arc::new(Clients::new(plan.steps, plan.think, plan.protocols));
+    let think = if plan.is_loaded() { plan.think * placing::SLOWER } else { plan.think };
+    let clients = Arc::new(Clients::new(plan.steps, think, plan.protocols));
     let start = |numbers: std::ops::Range<usize>| {
         let seed = |at: usize| plan.seed.wrapping_mul(31) ^ at as u64;
         JoinSet::from_iter(numbers.map(|at| clients.clone().client(at, seed(at), target.clone(), workload.clone())))
@@ -207,6 +216,8 @@ async fn play(
             });
         } else if fault.kind == Kind::SleeperRestart {
             restarts.push(tokio::spawn(sleepers::restart_leader(world.clone(), *fault, plan.faults.clone())));
+        } else if fault.kind == Kind::Load {
+            faults.spawn(placing::shop(world.clone(), target.clone(), *fault));
         } else if fault.kind == Kind::MergeStorm {
             faults.spawn(super::merging::storm(world.clone(), workload.clone(), target.clone(), *fault));
         } else {

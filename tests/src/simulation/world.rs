@@ -55,6 +55,8 @@ pub struct World {
     places: Mutex<Vec<NodeSlot>>,
     /// The dead-node timeout, if a fault has set one.
     dead_after: Mutex<Option<Duration>>,
+    /// The rate from which on ranges are placed by load, if it is not the usual one.
+    load_rate: Mutex<Option<u64>>,
     cluster: ClusterSettings,
     localities: &'static [&'static str],
     /// The place that is lost for good.
@@ -134,6 +136,7 @@ impl World {
             message_observer,
             places: Mutex::default(),
             dead_after: Mutex::default(),
+            load_rate: Mutex::default(),
             cluster: ClusterSettings { range_size: storms.then_some(SMALL_RANGES), ..ClusterSettings::default() },
             localities: plan.localities,
             given_up: OnceLock::new(),
@@ -293,6 +296,9 @@ impl World {
         if let Some(silence) = *self.dead_after.lock() {
             node.replace_after(silence);
         }
+        if let Some(rate) = *self.load_rate.lock() {
+            node.place_by_load_from(rate);
+        }
         node.dial_through(self.streams.attach(id, node.clone(), runtime.clone()));
         if self.has_jobs && lives > 1 {
             node.look_for_jobs();
@@ -418,6 +424,12 @@ impl World {
         };
         ledger.open(id, slowdown, Box::new(counters));
         node.watch_load(move || ledger.busy_time(id));
+    }
+
+    /// From now on, ranges with so many requests per second are placed by their load.
+    pub fn place_by_load_from(&self, rate: u64) {
+        *self.load_rate.lock() = Some(rate);
+        (0..self.len()).filter_map(|at| self.running(at)).for_each(|(node, _)| node.place_by_load_from(rate));
     }
 
     /// Gives the store of the node at `at` an event, if it has not died.

@@ -4,6 +4,7 @@
 
 mod drain;
 mod grey;
+mod placement;
 mod planted;
 mod undecided;
 mod upgrade;

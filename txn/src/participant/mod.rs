@@ -24,6 +24,7 @@
 //!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)   prepared_locks.rs
 //!   to Raft   propose.rs   batcher.rs
 //!   upkeep    housekeeping.rs (starts recovery)   collect.rs, horizon.rs (garbage)   memory.rs (one budget)
+//!             metering.rs (requests by node, and samples of transactions)
 //! ```
 //!
 //! For example, a transaction reads `k` at S = 10, which puts the promise (`k`, 10) into the read cache. Another then tries to
@@ -84,6 +85,7 @@ mod housekeeping;
 mod large_values;
 mod locked_read;
 mod memory;
+mod metering;
 mod pins;
 mod prepare;
 mod prepared_locks;

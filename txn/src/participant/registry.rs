@@ -304,9 +304,11 @@ impl Participants {
         std::mem::take(&mut self.parts.seams.heat.lock())
     }
 
-    /// The sample of whole transactions.
-    pub fn footprints(&self) -> &crate::footprint::Footprints {
-        &self.parts.seams.footprints
+    /// Takes the traffic since the last call, of the ranges that have had any.
+    pub fn take_traffic(&self) -> BTreeMap<RangeId, crate::Traffic> {
+        let map = self.map.read();
+        let taken = map.iter().map(|(range, participant)| (*range, participant.take_traffic()));
+        taken.filter(|(_, traffic)| !traffic.requests.is_empty()).collect()
     }
 
     /// Records a gateway's heartbeat.

@@ -14,7 +14,8 @@ use crate::lock::{LockTable, Reservation};
 use crate::oracle::CommitIds;
 use crate::record::Plan;
 use crate::reduce::Reduce;
-use crate::{TxnId, Usage, mvcc};
+use crate::usage::Meter;
+use crate::{TxnId, mvcc};
 use async_trait::async_trait;
 use futures::future::{BoxFuture, FutureExt};
 use parking_lot::Mutex;
@@ -79,7 +80,6 @@ pub(super) struct Seams {
     pub watched: Mutex<std::collections::BTreeSet<(RangeId, u64)>>,
     /// Held for one addition.
     pub heat: Mutex<crate::heat::HeatSample>,
-    pub footprints: crate::footprint::Footprints,
     /// See [`Seams::round_trip`]; in microseconds.
     pub round_trip: AtomicU64,
     /// The requests that the participants have accepted.
@@ -144,8 +144,8 @@ pub struct Participant {
     stopped: AtomicBool,
     /// When this leadership began.
     pub(super) since: Instant,
-    /// Counts requests by the node that sends them. Locked for a count or a copy.
-    usage: Mutex<Usage>,
+    /// Locked for a count or a copy.
+    pub(super) meter: Mutex<Meter>,
     /// Notified when a request waits to write a key that a decided attempt holds.
     pub(super) wanted: Notify,
     /// See [`State`] for what it guards and how long it is held.
@@ -174,7 +174,7 @@ impl Participant {
             ready: AtomicBool::new(false),
             stopped: AtomicBool::new(false),
             since,
-            usage: Mutex::default(),
+            meter: Mutex::default(),
             wanted: Notify::new(),
             state: Mutex::new(state),
         }
@@ -192,11 +192,6 @@ impl Participant {
     /// The term of this leadership.
     pub fn term(&self) -> u64 {
         self.term
-    }
-
-    /// How long this leadership has lasted, and which node has sent most of its requests.
-    pub fn usage(&self) -> (Duration, Usage) {
-        (self.runtime.now().duration_since(self.since), *self.usage.lock())
     }
 
     /// Whether it serves requests.
@@ -239,11 +234,10 @@ impl Participant {
         }
         self.seams.requests.fetch_add(1, Ordering::Relaxed);
         if let Some(meta) = transaction_of(&request.request) {
-            let serial = self.usage.lock().count(NodeId(meta.attempt.gateway));
+            let serial = self.meter.lock().record(meta, &request.request);
             if let Some(touch) = crate::heat::sampled(serial, &request.request) {
                 self.seams.heat.lock().add(touch);
             }
-            self.seams.footprints.note(self.range, meta.start, &request.request);
         }
         Ok(view)
     }
@@ -364,6 +358,7 @@ fn transaction_of(request: &Request) -> Option<&TxnMeta> {
         | Request::LockWith { meta, .. }
         | Request::ReadWithGaps { meta, .. }
         | Request::Promise { meta, .. }
+        | Request::Refresh { meta, .. }
         | Request::Reduce { meta, .. } => Some(meta),
         other => other.prepare().map(|prepare| &prepare.meta),
     }

@@ -90,6 +90,8 @@ pub(super) struct Shared {
     admission: Arc<Admission>,
     /// See [`Client::split_above`].
     pub(super) range_size: AtomicU64,
+    /// See [`Client::keep_groups`]. Held for a copy.
+    pub(super) groups: Mutex<Option<(super::large::GroupOf, usize)>>,
     pub(super) inline_row_size: AtomicU64,
     scratch: Option<Arc<Scratch>>,
     observer: Option<Arc<dyn Observer>>,
@@ -168,6 +170,7 @@ impl Client {
             sessions: AtomicU64::new(0),
             write_memory: Arc::new(WriteMemory::new(WRITE_MEMORY)),
             admission,
+            groups: Mutex::default(),
             range_size: AtomicU64::new(RANGE_SIZE),
             inline_row_size: AtomicU64::new(super::INLINE_ROW_SIZE),
             scratch: scratch.map(Arc::new),

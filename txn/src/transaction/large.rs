@@ -30,6 +30,7 @@ use quorate_storage::Span;
 use quorate_storage::keys::{END_PREFIX, MAX_KEY_BYTES};
 use quorate_storage::range::NewVersions;
 use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -47,10 +48,30 @@ const MOST_MOVED_KEY_BYTES: u64 = 700 << 10;
 /// Maximum keys of other transactions that are left out of one reserved span. Each costs an entry.
 const MAX_HOLES: usize = 256;
 
+/// Gives the start and the end of the group that holds a key, if any does.
+pub(super) type GroupOf = fn(&[u8]) -> Option<(Vec<u8>, Vec<u8>)>;
+
 impl Client {
     /// Sets the size in bytes beyond which a large commit splits a range before it writes there.
     pub fn split_above(&self, range_size: u64) {
         self.shared.range_size.store(range_size, Ordering::Relaxed);
+    }
+
+    /// Names the groups of keys that a large commit leaves whole, unless it writes more than `size` bytes to one.
+    pub fn keep_groups(&self, group_of: GroupOf, size: u64) {
+        *self.shared.groups.lock() = Some((group_of, usize::try_from(size).unwrap_or(usize::MAX)));
+    }
+
+    /// Like [`split_keys`], but a key in a group gives way to that group's start, unless the group alone is too large.
+    fn split_keys(&self, blocks: &[(&[u8], usize)]) -> Vec<Vec<u8>> {
+        let (group_of, size) = self.shared.groups.lock().unwrap_or((|_| None, usize::MAX));
+        let start_of = |key: &[u8]| group_of(key).map(|(start, _)| start);
+        let outer = split_keys(blocks, self.range_size()).into_iter();
+        let mut keys = BTreeSet::from_iter(outer.map(|key| start_of(key).unwrap_or_else(|| key.to_vec())));
+        for group in blocks.chunk_by(|one, other| start_of(one.0).is_some_and(|it| Some(it) == start_of(other.0))) {
+            keys.extend(split_keys(group, size).into_iter().map(<[u8]>::to_vec));
+        }
+        Vec::from_iter(keys)
     }
 
     fn range_size(&self) -> usize {
@@ -114,12 +135,12 @@ impl Transaction {
         while let Some((first, _)) = rest.first() {
             let route = router.locate(first).await?;
             let (inside, behind) = rest.split_at(rest.partition_point(|(key, _)| route.descriptor.span.contains(key)));
-            keys.extend(split_keys(inside, self.client.range_size()));
+            keys.extend(self.client.split_keys(inside));
             rest = behind;
         }
         // Split from the right, so that each split goes to the existing leader.
         let mut done = Vec::new();
-        for key in keys.into_iter().rev() {
+        for key in keys.iter().rev() {
             match router.split(key, false).await?.0 {
                 Reply::Ok => done.push(key),
                 // Another transaction blocks the split. The range will be split by size later.

@@ -140,6 +140,11 @@ pub trait ClusterInfo: Send + Sync {
     async fn lagging_voters(&self, _ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
         Vec::new()
     }
+    /// Range and node of each learner that stays as a copy for that node's readers, for these ranges at least.
+    #[doc(hidden)]
+    async fn copies(&self, _ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
+        Vec::new()
+    }
     /// The error with which this node stopped itself, if it did.
     fn failure(&self) -> Option<Error>;
     /// Makes a boundary between ranges, or lets merges remove some.
@@ -409,7 +414,9 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: Viewer<'_>, table: Op
         .await
         .into_iter()
         .for_each(|(range, node)| lagging.entry(range).or_default().push(node));
+    let standing = std::collections::BTreeSet::from_iter(cluster.copies(&ranges).await);
     let row = |range: RangeStatus| {
+        let (copies, learners) = range.learners.iter().partition(|node| standing.contains(&(range.id, **node)));
         layout.row([
             ("range_id", number(range.id)),
             ("start_key", text(viewer.key_text(&range.span.start))),
@@ -417,9 +424,10 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: Viewer<'_>, table: Op
             ("table_name", tables_of(viewer.catalog, &range.span).map_or(Value::Null, text)),
             ("lease_holder", range.leaseholder.map_or(Value::Null, number)),
             ("replicas", numbers(range.voters)),
-            ("learners", numbers(range.learners)),
+            ("learners", numbers(learners)),
             ("size_mb", range.bytes.map_or(Value::Null, |bytes| number(bytes >> 20))),
             ("lagging", numbers(lagging.remove(&range.id).unwrap_or_default())),
+            ("copies", numbers(copies)),
         ])
     };
     Ok(ranges.into_iter().map(row).collect())

@@ -113,6 +113,15 @@ impl ClusterInfo for Inner {
         lagging.into_iter().map(|(range, node)| (range.0, node.0)).collect()
     }
 
+    async fn copies(&self, ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
+        if ranges.iter().all(|range| range.learners.is_empty()) {
+            return Vec::new();
+        }
+        let answers =
+            futures::future::join_all(self.sound_nodes().into_iter().map(|node| self.copies_of_planner(node))).await;
+        answers.into_iter().flatten().flatten().map(|(range, node)| (range.0, node.0)).collect()
+    }
+
     fn failure(&self) -> Option<Error> {
         self.running.store.failure().map(storage_error)
     }

@@ -5,9 +5,9 @@
 //!   on a node that is sick or badly linked     goes to a fitter voter, if there is one; the rest applies among the fittest
 //!   outside of the preferred locality          goes there, if a voter is
 //!   far from its clients                       goes to the nearest voter (`nearness.rs`); the rest applies among voters as near
+//!   the balance of load has a goal for it      goes there (`balance.rs`)
 //!   nearly all requests come from one voter    goes there, and stays
-//!   busy, with callers on several nodes        balanced by requests per second
-//!   otherwise                                  balanced by count
+//!   otherwise, unless it is warm or at home    balanced by count
 //! ```
 //! A leader near its callers saves them messages: it costs a node less to evaluate a request than to send it away.
 //! Attracting a leader takes a clearer majority of the requests than keeping it, and a new leader is given time to be
@@ -15,7 +15,7 @@
 //! distance, since few requests need them.
 
 use super::nearness::is_about;
-use super::survey::{Fitness, LedRange, NodeState, Order, Survey};
+use super::survey::{Fitness, LedRange, NodeState, Order, Survey, Wish};
 use quorate_sort::IndirectSort;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};
 use std::collections::BTreeMap;
@@ -27,26 +27,18 @@ pub(super) const ATTRACTS: u32 = 1000;
 pub(super) const KEEPS: u32 = 50;
 /// A caller that leads in nine of ten used ranges, and in at least this many, needs no votes in each of them.
 const MANY_RANGES: usize = 16;
-/// From this many requests per second on, a range is busy.
-const BUSY: u64 = 100;
-/// How long a leader stays before it is balanced by count, and by load.
-const SETTLING: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(30));
+/// How long a leader stays before it is balanced by count.
+const SETTLING: Duration = Duration::from_secs(5);
 
 /// Maximum leaders that go to the preferred locality in one round.
 const RETURNS: usize = 64;
 
-#[derive(Clone, Copy, Default)]
-struct Load {
-    leaders: u64,
-    rate: u64,
-}
-
-/// Each node's load of user ranges, once the transfers planned so far are done.
+/// The number of user ranges that each node leads, once the transfers planned so far are done.
 #[derive(Default)]
-struct Loads(BTreeMap<NodeId, Load>);
+struct Counts(BTreeMap<NodeId, u64>);
 
-impl Loads {
-    fn of(&self, node: NodeId) -> Load {
+impl Counts {
+    fn of(&self, node: NodeId) -> u64 {
         self.0.get(&node).copied().unwrap_or_default()
     }
 
@@ -54,11 +46,10 @@ impl Loads {
         if range.descriptor.id < FIRST_USER_RANGE {
             return;
         }
-        if let Some(load) = from.and_then(|from| self.0.get_mut(&from)) {
-            *load = Load { leaders: load.leaders - 1, rate: load.rate - range.rate };
+        if let Some(count) = from.and_then(|from| self.0.get_mut(&from)) {
+            *count -= 1;
         }
-        let load = self.0.entry(to).or_default();
-        *load = Load { leaders: load.leaders + 1, rate: load.rate + range.rate };
+        *self.0.entry(to).or_default() += 1;
     }
 }
 
@@ -67,8 +58,8 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
     // While replicas move, the voters to choose from are not the final ones.
     let balances = survey.is_complete() && steps.iter().flatten().all(|step| matches!(step, Order::Halve(..)));
     let main_caller = main_caller(survey);
-    let mut loads = Loads::default();
-    survey.ranges.iter().for_each(|range| loads.shift(range, None, range.leader));
+    let mut counts = Counts::default();
+    survey.ranges.iter().for_each(|range| counts.shift(range, None, range.leader));
     let (is_spread, mut returns) = (survey.geography.is_spread(), 0..RETURNS);
     for (range, step) in survey.ranges.iter().zip(steps) {
         let costs = if is_spread { survey.costs(range) } else { BTreeMap::new() };
@@ -88,7 +79,8 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
                     voters.retain(|node| {
                         is_about(cost(*node), cost(range.leader)) && is_about(to_oracle(*node), to_oracle(range.leader))
                     });
-                    successor(range, voters, main_caller, balances.then_some(&loads)).map(|to| vec![to])
+                    successor(range, survey.wish(range), voters, main_caller, balances.then_some(&counts))
+                        .map(|to| vec![to])
                 }
             };
             *step = choices.map(|to| Order::Transfer(range.descriptor.id, to));
@@ -101,11 +93,12 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
                     survey.fitness(*node),
                     !survey.is_preferred(*node),
                     !is_about(cost(*node), least),
-                    loads.of(*node).leaders,
+                    survey.wish(range).home != Some(*node),
+                    counts.of(*node),
                 )
             });
             match choices.first() {
-                Some(to) => loads.shift(range, Some(range.leader), *to),
+                Some(to) => counts.shift(range, Some(range.leader), *to),
                 None => *step = None,
             }
         }
@@ -126,30 +119,28 @@ fn main_caller(survey: &Survey) -> Option<NodeId> {
 /// The one of `voters` that should lead instead, for the sake of its callers or of balance.
 fn successor(
     range: &LedRange,
+    wish: Wish,
     voters: Vec<NodeId>,
     main_caller: Option<NodeId>,
-    loads: Option<&Loads>,
+    counts: Option<&Counts>,
 ) -> Option<NodeId> {
+    if let Some(to) = wish.goal.leader {
+        return (to != range.leader && voters.contains(&to)).then_some(to);
+    }
     let (caller, votes) = range.caller;
     let is_user = range.descriptor.id >= FIRST_USER_RANGE;
-    let is_main = main_caller == Some(caller);
+    let is_main = main_caller == Some(caller) && !wish.is_warm;
     if caller == range.leader && (votes >= KEEPS || is_main) {
         return None;
     }
-    let attracts = votes >= ATTRACTS || (is_main && range.led_for >= SETTLING.0);
+    let attracts = votes >= ATTRACTS || (is_main && range.led_for >= SETTLING);
     if attracts && voters.contains(&caller) && (is_user || range.descriptor.id == ORACLE_RANGE) {
         return Some(caller);
     }
-    balance(range, voters, loads.filter(|_| is_user)?)
+    balance(range, voters, counts.filter(|_| is_user && !wish.is_warm && wish.home != Some(range.leader))?)
 }
 
-fn balance(range: &LedRange, voters: Vec<NodeId>, loads: &Loads) -> Option<NodeId> {
-    let own = loads.of(range.leader);
-    if range.rate >= BUSY {
-        let to = voters.into_iter().min_by_key(|node| loads.of(*node).rate)?;
-        // Rates vary more than counts, so they need a wider margin.
-        return (range.led_for >= SETTLING.1 && loads.of(to).rate + range.rate + own.rate / 4 < own.rate).then_some(to);
-    }
-    let to = voters.into_iter().min_by_key(|node| loads.of(*node).leaders)?;
-    (range.led_for >= SETTLING.0 && loads.of(to).leaders + 1 + own.leaders / 20 < own.leaders).then_some(to)
+fn balance(range: &LedRange, voters: Vec<NodeId>, counts: &Counts) -> Option<NodeId> {
+    let (own, to) = (counts.of(range.leader), voters.into_iter().min_by_key(|node| counts.of(*node))?);
+    (range.led_for >= SETTLING && counts.of(to) + 1 + own / 20 < own).then_some(to)
 }

@@ -1,132 +1,184 @@
-//! Splits a range that keeps its leader's node busy, so that a part of it can be led elsewhere.
+//! Measures the load of this node and of the ranges that it leads, window by window.
 //!
-//! ```text
-//!   window 1   the node is busy                                  transactions are sampled from now on
-//!   window 2   still busy; a range has a quarter of its requests    the cut that divides the sample best
-//!   window 3   the same cut divides the new sample, and another voter has room    split
-//! ```
-//! The planner then balances the leaders by their requests. No cut is made through transactions, since they would commit in two
-//! ranges: a table whose indexes are written stays whole. A range that is used mostly by the node's own sessions stays whole too,
-//! because sending their requests away costs more than answering them.
+//! Requests are counted, so the figures are the same on a node that one thread limits, on nodes that share processors, and in a
+//! simulation. The CPU time only tells whether the node has room.
 
-use super::leaders::KEEPS;
+use super::dividing::Findings;
+use super::traffic::{LoadReport, MEASURED, RangeLoad, WARM, WINDOW, WINDOWS};
 use crate::node::Inner;
-use crate::node::dispatch::LOAD;
 use crate::node::start::machine;
 use crate::node::upkeep::rest;
-use futures::future::join_all;
-use quorate_net::runtime::Instant;
-use quorate_storage::{FIRST_USER_RANGE, Feature, RangeId, ReplicaRole, codec};
-use quorate_txn::footprint::Sample;
-use std::collections::BTreeMap;
-use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Weak};
+use parking_lot::Mutex;
+use quorate_storage::store::ReplicaView;
+use quorate_storage::{NodeId, ORACLE_RANGE, RangeId};
+use quorate_txn::Traffic;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Weak;
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-const WINDOW: Duration = Duration::from_secs(5);
-/// The percentage of its processors above which a node is busy, and that below which it has room.
-const BUSY: u8 = 70;
-const ROOMY: u8 = 55;
-/// How long a node may take to say how busy it is.
-const ASKING: Duration = Duration::from_secs(1);
-/// The least time between two reports of ranges that cannot be cut.
-const REPORTS: Duration = Duration::from_mins(10);
+/// Tells for how long a node's processors have worked, on average.
+type BusyTime = Box<dyn Fn() -> Option<Duration> + Send>;
 
-/// The findings of the last window.
+/// The state of placement by load on one node. Each lock is held for one pass over its content, and no two at once.
 #[derive(Default)]
-struct Watch {
-    /// The best cut of each hot range, if it has one.
-    cuts: BTreeMap<RangeId, Option<Vec<u8>>>,
-    reported: Option<Instant>,
+pub(crate) struct Loads {
+    /// The led ranges that were used lately.
+    watched: Mutex<BTreeMap<RangeId, Watched>>,
+    busy_time: Mutex<Option<BusyTime>>,
+    /// See [`Inner::busy`].
+    busy: AtomicU8,
+    /// Replaces [`WARM`] unless it is zero.
+    warm: AtomicU64,
+    pub(super) findings: Mutex<Findings>,
+    /// The learners that the planner keeps as copies, if this node is the planner.
+    pub(super) copies: Mutex<Vec<(RangeId, NodeId)>>,
 }
 
-/// Watches the node's load until it ends. Does nothing where the system does not tell it.
-pub(crate) async fn run(node: Weak<Inner>) {
-    let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get) as f64;
-    watch(node, move || Some(machine::Process::current()?.cpu_seconds / processors)).await;
+/// A leadership's term and the generation of its range. Measurements do not outlast either.
+pub(super) type Epoch = (u64, u64);
+
+pub(super) fn epoch(view: &ReplicaView) -> Epoch {
+    (view.term, view.descriptor.generation)
 }
 
-/// Watches the load for as long as `busy_seconds` tells it: the CPU time so far, for each processor.
-async fn watch(node: Weak<Inner>, busy_seconds: impl Fn() -> Option<f64>) {
-    let (mut watch, mut before) = (Watch::default(), None);
-    while let Some(inner) = node.upgrade() {
-        let Some(now) = busy_seconds().map(|seconds| (seconds, inner.runtime.now())) else {
-            return;
+struct Watched {
+    epoch: Epoch,
+    /// Whole windows with their lengths, the newest first.
+    windows: VecDeque<(Duration, Traffic)>,
+}
+
+impl Watched {
+    fn is_idle(&self) -> bool {
+        self.windows.len() == WINDOWS && self.windows.iter().all(|(_, traffic)| traffic.requests.is_empty())
+    }
+
+    fn load(&self) -> RangeLoad {
+        let (mut sum, mut length) = (Traffic::default(), Duration::ZERO);
+        for (window, traffic) in &self.windows {
+            traffic.requests.iter().for_each(|(node, count)| *sum.requests.entry(*node).or_default() += count);
+            sum.copy_reads += traffic.copy_reads;
+            sum.entries += traffic.entries;
+            sum.keys += traffic.keys;
+            length += *window;
+        }
+        let requests = per_minute(sum.requests.values().sum(), length);
+        let keeps_up = |(window, traffic): &(Duration, Traffic)| {
+            per_minute(traffic.requests.values().sum(), *window) >= requests.div_ceil(3)
         };
-        if let Some((used, at)) = before.replace(now) {
-            let busy = 100.0 * (now.0 - used) / (now.1 - at).as_secs_f64();
-            inner.sizes.busy.store(busy as u8, Relaxed);
-            inner.split_hot(&mut watch).await;
+        RangeLoad {
+            generation: self.epoch.1,
+            requests,
+            callers: sum.requests.into_iter().map(|(node, count)| (node, per_minute(count, length))).collect(),
+            copy_reads: per_minute(sum.copy_reads, length),
+            entries: per_minute(sum.entries, length),
+            keys: per_minute(sum.keys, length),
+            is_steady: self.windows.iter().take(MEASURED).filter(|window| keeps_up(window)).count() == MEASURED,
+            is_divisible: None,
+        }
+    }
+}
+
+fn per_minute(count: u64, length: Duration) -> u32 {
+    (60.0 * count as f64 / length.max(WINDOW).as_secs_f64()).ceil() as u32
+}
+
+impl Loads {
+    /// The rate from which on a range is warm.
+    pub(super) fn warm(&self) -> u64 {
+        Some(self.warm.load(Relaxed)).filter(|warm| *warm > 0).unwrap_or(WARM)
+    }
+
+    pub(in crate::node) fn set_warm(&self, per_second: u64) {
+        self.warm.store(per_second.saturating_mul(60), Relaxed);
+    }
+
+    /// Sets the source of the node's CPU time. A node without one always has room.
+    pub(in crate::node) fn watch(&self, busy_time: impl Fn() -> Option<Duration> + Send + 'static) {
+        *self.busy_time.lock() = Some(Box::new(busy_time));
+    }
+
+    /// Takes the CPU time of the process for the node's, where the system tells it.
+    pub(in crate::node) fn watch_process(&self) {
+        let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get) as f64;
+        self.watch(move || Duration::try_from_secs_f64(machine::Process::current()?.cpu_seconds / processors).ok());
+    }
+
+    /// The load of a led range so far, even if it is not measured yet.
+    pub(super) fn of(&self, range: RangeId) -> RangeLoad {
+        self.watched.lock().get(&range).map(Watched::load).unwrap_or_default()
+    }
+
+    /// Like [`Loads::of`], for all ranges that were used lately.
+    pub(super) fn all(&self) -> BTreeMap<RangeId, RangeLoad> {
+        self.watched.lock().iter().map(|(range, watched)| (*range, watched.load())).collect()
+    }
+
+    /// The requests per second of a led range.
+    pub(super) fn rate(&self, range: RangeId) -> u64 {
+        let watched = self.watched.lock();
+        let windows = || watched.get(&range).into_iter().flat_map(|watched| &watched.windows);
+        let requests = windows().flat_map(|(_, traffic)| traffic.requests.values()).sum();
+        u64::from(per_minute(requests, windows().map(|(length, _)| *length).sum())) / 60
+    }
+
+    /// Adds a window. The first one of a range is left out, since its traffic may have begun at any moment of it.
+    fn turn(&self, led: &[ReplicaView], length: Duration, mut taken: BTreeMap<RangeId, Traffic>) {
+        let mut watched = self.watched.lock();
+        let mut before = std::mem::take(&mut *watched);
+        for view in led {
+            let (range, epoch) = (view.descriptor.id, epoch(view));
+            let now = match (before.remove(&range).filter(|it| it.epoch == epoch), taken.remove(&range)) {
+                (None, None) => continue,
+                (None, Some(_)) => Watched { epoch, windows: VecDeque::new() },
+                (Some(mut known), traffic) => {
+                    known.windows.push_front((length, traffic.unwrap_or_default()));
+                    known.windows.truncate(WINDOWS);
+                    known
+                }
+            };
+            if !now.is_idle() {
+                watched.insert(range, now);
+            }
+        }
+    }
+}
+
+/// Measures until the node ends.
+pub(crate) async fn run(node: Weak<Inner>) {
+    let mut last = None;
+    while let Some(inner) = node.upgrade() {
+        let busy_time = inner.loads.busy_time.lock().as_ref().and_then(|read| read());
+        let (now, answered) = (inner.runtime.now(), inner.running.client.oracle().service().requests());
+        let mut taken = inner.running.participants.take_traffic();
+        if let Some((then, busy_before, answered_before)) = last.replace((now, busy_time, answered)) {
+            // The oracle has no participant, and does not count by node.
+            let requests =
+                BTreeMap::from_iter((answered > answered_before).then(|| (inner.id, answered - answered_before)));
+            taken.extend((!requests.is_empty()).then(|| (ORACLE_RANGE, Traffic { requests, ..Traffic::default() })));
+            inner.loads.turn(&inner.led_views(), now - then, taken);
+            let used = busy_time.zip(busy_before).map_or(Duration::ZERO, |(now, before)| now.saturating_sub(before));
+            inner.loads.busy.store((100.0 * used.div_duration_f64(now - then)) as u8, Relaxed);
         }
         rest(inner, WINDOW).await;
     }
 }
 
 impl Inner {
-    /// Takes the load from `busy_time` instead of the process's CPU time, as a simulated node must.
-    pub(in crate::node) fn watch_load(self: &Arc<Self>, busy_time: impl Fn() -> Option<Duration> + Send + 'static) {
-        self.running.tasks.spawn(watch(Arc::downgrade(self), move || Some(busy_time()?.as_secs_f64())));
-    }
-
-    /// The percentage of its processors that this node's process has used in the last window.
+    /// The percentage of its processors that this node has used in the last window.
     pub(in crate::node) fn busy(&self) -> u8 {
-        self.sizes.busy.load(Relaxed)
+        self.loads.busy.load(Relaxed)
     }
 
-    async fn split_hot(&self, watch: &mut Watch) {
-        let has_peers = self.connected_nodes().len() > 1 && self.running.store.version().has(Feature::Demand);
-        let (is_busy, before) = (self.busy() > BUSY && has_peers, std::mem::take(&mut watch.cuts));
-        let samples = self.running.participants.footprints().take(is_busy);
-        for (range, sample) in self.hot(samples).into_iter().filter(|_| is_busy) {
-            match (before.get(&range), sample.cut()) {
-                (Some(Some(key)), _) if sample.is_divided_by(key) => self.split_for_load(range, key.clone()).await,
-                (Some(_), cut) => {
-                    watch.cuts.insert(range, cut);
-                    self.report_hot(range, watch);
-                }
-                (None, cut) => drop(watch.cuts.insert(range, cut)),
-            }
-        }
-    }
-
-    /// The samples of the ranges that have a quarter of this node's requests, from sessions on other nodes.
-    fn hot(&self, mut samples: BTreeMap<RangeId, Sample>) -> BTreeMap<RangeId, Sample> {
-        if samples.is_empty() {
-            return samples;
-        }
-        let (usage, rate) = (self.running.participants.usage(), |range| self.sizes.bytes_and_rate(range).1);
-        let all: u64 = usage.keys().copied().map(rate).sum();
-        samples.retain(|range, sample| {
-            let is_for_others = usage.get(range).is_some_and(|(_, used)| used.node != self.id || used.votes < KEEPS);
-            *range >= FIRST_USER_RANGE && sample.is_telling() && is_for_others && 4 * rate(*range) >= all
-        });
-        samples
-    }
-
-    fn report_hot(&self, range: RangeId, watch: &mut Watch) {
-        let now = self.runtime.now();
-        if watch.reported.is_none_or(|reported| now >= reported + REPORTS) {
-            watch.reported = Some(now);
-            let why = "its transactions meet in a few rows, in an index or at its end; see quorate.heat";
-            self.monitor.history.event("load", format!("{range} keeps this node busy and cannot be split: {why}"));
-        }
-    }
-
-    async fn split_for_load(&self, range: RangeId, key: Vec<u8>) {
-        let Some(view) = self.running.store.view(range).filter(|view| view.descriptor.span.contains(&key)) else {
-            return;
+    pub(in crate::node) fn load_report(&self) -> LoadReport {
+        let measured = |(range, watched): (&RangeId, &Watched)| {
+            (*range, (watched.windows.len() >= MEASURED).then(|| watched.load()))
         };
-        let others = view.descriptor.replicas.iter().filter(|it| it.role == ReplicaRole::Voter && it.node != self.id);
-        // A part that went far from the clients would cost them more than the busy node does.
-        let near = others.filter(|it| self.router.distance(it.node).is_some_and(|distance| distance.is_zero()));
-        let answers = join_all(near.map(|voter| self.call(voter.node, LOAD, Vec::new(), ASKING))).await;
-        let has_room =
-            answers.iter().flatten().any(|answer| codec::decode::<u8>(answer).is_ok_and(|busy| busy < ROOMY));
-        if has_room && self.running.participants.get(range).is_some_and(|leader| !leader.has_large_transaction()) {
-            match self.split(key, false).await {
-                Ok(()) => tracing::info!(%range, "split a busy range"),
-                Err(error) => tracing::debug!(%range, %error, "a busy range will be split later"),
-            }
+        let mut ranges: BTreeMap<_, _> = self.loads.watched.lock().iter().map(measured).collect();
+        let findings = self.loads.findings.lock();
+        for (range, load) in ranges.iter_mut().filter_map(|(range, load)| Some((*range, load.as_mut()?))) {
+            load.is_divisible = findings.is_divisible(range, load.generation);
         }
+        LoadReport { busy: self.busy(), ranges }
     }
 }

@@ -124,7 +124,7 @@ impl Inner {
             let wave = Vec::from_iter(views.iter().skip(first).step_by(2));
             let mut rest = wave.as_slice();
             while !rest.is_empty() {
-                let sizes = rest.iter().map(|view| self.sizes.bytes_and_rate(view.descriptor.id).0);
+                let sizes = rest.iter().map(|view| self.sizes.bytes(view.descriptor.id));
                 let together;
                 (together, rest) = rest.split_at(merged_at_once(sizes, self.budget.total));
                 let merged = futures::future::join_all(together.iter().map(|view| self.merge(view, rule))).await;

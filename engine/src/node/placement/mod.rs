@@ -2,19 +2,28 @@
 //!
 //! ```text
 //!   planner, on the leader of r1          every node
-//!     survey ───────────────────────────► reports the ranges that it leads: descriptor, size, use
+//!     survey ───────────────────────────► reports the ranges that it leads: descriptor, size, load
 //!     plan(survey), a pure function
-//!     orders ───────────────────────────► changes members, or hands a leadership over
+//!     orders ───────────────────────────► changes members, hands a leadership over, or splits
 //! ```
-//! The planner remembers how long things have lasted, but no plans. The next step follows from the descriptors and the states of the nodes, so a new planner
-//! finishes what an old one left half done. An outdated order is harmless: a change names the `conf_ver` that it was made
-//! for, and the range's leader refuses one whose new majority is not alive and caught up.
+//! The planner remembers how long things have lasted, and the goals of its moves for load. Without them, the next step follows from the
+//! descriptors and the states of the nodes, so a new planner finishes what an old one left half done. An outdated order is harmless: a
+//! change names the `conf_ver` that it was made for, and the range's leader refuses one whose new majority is not alive and caught up.
+//!
+//! The aims rank in this order: health, failure domains, a range at its main caller, even load, even bytes and counts.
 //!
 //! | file | job |
 //! |---|---|
 //! | `survey.rs` | the planner's input and output, as data |
-//! | `replicas.rs` | repairs and balances replicas (pure) |
+//! | `traffic.rs` | the reports of load, as data |
+//! | `memory.rs` | one round, from a survey to orders (pure) |
+//! | `replicas.rs` | repairs replicas, and balances them by bytes (pure) |
 //! | `leaders.rs` | places leaders (pure) |
+//! | `heat.rs` | the load and the main caller of each range, across moves and splits (pure) |
+//! | `balance.rs` | chooses moves and divisions for load (pure) |
+//! | `space.rs` | the bytes that those moves may gather on a node (pure) |
+//! | `copies.rs` | learners that stay as copies of much-read ranges (pure) |
+//! | `waits.rs` | doubles the wait after each move |
 //! | `nearness.rs` | the cost of a leader's distance from its clients, and when that is worth a move |
 //! | `locality.rs` | failure domains |
 //! | `preference.rs` | the setting `preferred_locality` |
@@ -22,14 +31,22 @@
 //! | `orders.rs` | a node's side of it: reports, and carrying out orders |
 //! | `takeover.rs` | forces elections against a sick leader that has not handed over |
 //! | `sizes.rs` | measures the ranges that a node leads, and splits large ones |
-//! | `load.rs` | splits ranges that keep a node busy |
+//! | `load.rs` | measures their load, and the node's |
+//! | `dividing.rs` | samples the transactions of busy ranges, and splits them |
+//! | `cuts.rs` | finds the cuts in a sample (pure) |
 //! | `merges.rs` | merges small and idle ranges that a node leads |
 //!
 //! Invariant: a range gets at most one step per round.
 
+mod balance;
+mod copies;
+mod cuts;
+mod dividing;
+mod heat;
 mod leaders;
 mod load;
 mod locality;
+mod memory;
 mod merges;
 mod nearness;
 mod orders;
@@ -37,12 +54,16 @@ mod planner;
 pub(super) mod preference;
 mod replicas;
 mod sizes;
+mod space;
 mod survey;
 mod takeover;
 #[cfg(test)]
 mod tests;
+mod traffic;
+mod waits;
 
-pub(super) use load::run as split_by_load;
+pub(super) use dividing::run as split_by_load;
+pub(super) use load::{Loads, run as measure_load};
 pub use locality::Locality;
 pub(super) use merges::run as merge_idle;
 pub(super) use planner::run as plan;

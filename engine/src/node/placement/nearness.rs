@@ -5,11 +5,10 @@
 //!   sessions          those that have used the range in the last ten seconds; for the oracle, the directory and idle ranges, any range
 //! ```
 //! A leader moves for a gain of a third that lasts, and among equals to the oracle's node, where a request brings its S along.
-//! On a local network all costs are zero, and nothing here has an effect.
-//!
-//! Clients that take turns would pull a leader back and forth, so each move doubles the wait before the next.
+//! On a local network all costs are zero, and nothing here has an effect. Each move doubles the wait before the next.
 
 use super::survey::{LedRange, Survey};
+use super::waits::Waits;
 use quorate_net::runtime::Instant;
 use quorate_storage::{DIRECTORY_RANGE, NodeId, ORACLE_RANGE, RangeId};
 use quorate_txn::router::{Demand, Use};
@@ -23,10 +22,8 @@ const SHARED: Duration = Duration::from_secs(10);
 const RARELY: Duration = Duration::from_secs(15);
 /// How long a gain must last for the directory. It moves only after the oracle, because the planner moves with it.
 const LAST: Duration = Duration::from_secs(18);
-/// The least wait that is doubled, and how often it is at most.
-const DOUBLING: (Duration, u32) = (Duration::from_secs(4), 6);
-/// The quiet after which earlier moves are forgiven.
-const FORGIVEN: Duration = Duration::from_secs(600);
+/// The least wait that is doubled.
+const DOUBLED: Duration = Duration::from_secs(4);
 /// Maximum idle ranges that move in one round: each move wakes one.
 const IDLE_MOVES: usize = 8;
 
@@ -62,7 +59,7 @@ impl Geography {
         self.demand.values().flat_map(|demand| demand.round_trips.values()).any(|distance| !distance.is_zero())
     }
 
-    fn distance(&self, one: NodeId, other: NodeId) -> Duration {
+    pub(super) fn distance(&self, one: NodeId, other: NodeId) -> Duration {
         let measured = |from, to| self.demand.get(&from).and_then(|demand| demand.round_trips.get(&to)).copied();
         measured(one, other).into_iter().chain(measured(other, one)).min().unwrap_or_default()
     }
@@ -122,8 +119,7 @@ pub(super) struct Moves {
     usual: Sessions,
     /// The ranges whose leader would be better on another node, with the leader and since when.
     wanted: BTreeMap<RangeId, (NodeId, Instant)>,
-    /// How often each range has moved, and when last.
-    made: BTreeMap<RangeId, (u32, Instant)>,
+    made: Waits<RangeId>,
 }
 
 impl Moves {
@@ -146,15 +142,14 @@ impl Moves {
         // Without any client so far, the middle of the cluster is the best guess.
         let anywhere = || geography.demand.keys().map(|node| (*node, Use { sessions: 1, ..Use::default() })).collect();
         geography.usual = if self.usual.is_empty() { anywhere() } else { self.usual.clone() };
-        self.made.retain(|_, (_, last)| now < *last + FORGIVEN);
+        self.made.forgive(now);
         let (before, mut due, mut idle) = (std::mem::take(&mut self.wanted), BTreeMap::new(), 0);
         let is_spread = survey.geography.is_spread();
         for range in survey.ranges.iter().filter(|_| is_spread) {
             let id = range.descriptor.id;
             let mut since = before.get(&id).copied();
             if since.take_if(|(leader, _)| *leader != range.leader).is_some() {
-                let made = self.made.entry(id).or_insert((0, now));
-                *made = (made.0 + 1, now);
+                self.made.note_move(id, now);
             }
             let Some(to) = survey.nearer(range) else { continue };
             let (_, since) = *self.wanted.entry(id).or_insert(since.unwrap_or((range.leader, now)));
@@ -178,6 +173,6 @@ impl Moves {
             _ if is_sole => Duration::ZERO,
             _ => SHARED,
         };
-        self.made.get(&range).map_or(first, |(moves, _)| first.max(DOUBLING.0) * (1 << DOUBLING.1.min(*moves)))
+        self.made.doubled(&range, first.max(DOUBLED)).unwrap_or(first)
     }
 }

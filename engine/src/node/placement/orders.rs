@@ -32,7 +32,7 @@ impl Inner {
         let ranges = led.into_iter().map(|view| {
             let descriptor = Arc::unwrap_or_clone(view.descriptor);
             let (led_for, usage) = usage.remove(&descriptor.id).unwrap_or_default();
-            let (bytes, rate) = self.sizes.bytes_and_rate(descriptor.id);
+            let (bytes, rate) = (self.sizes.bytes(descriptor.id), self.loads.rate(descriptor.id));
             let is_indivisible = self.sizes.is_indivisible(descriptor.id);
             LedRange {
                 descriptor,
@@ -65,6 +65,7 @@ impl Inner {
             match order {
                 Order::Transfer(range, choices) => self.transfer(range, &choices).await,
                 Order::Halve(range, generation) => self.halve(range, generation).await,
+                Order::Divide(range, generation, pieces) => self.divide(range, generation, pieces).await,
                 Order::Change(range, change) => match self.running.store.change_replicas(range, change.clone()).await {
                     ChangeOutcome::Applied(_) => {
                         tracing::info!(%range, changes = ?change.changes, "changed the replicas")

@@ -1,16 +1,18 @@
 //! The planner's loop: survey, plan, send orders. It runs on every node, and works on the one that leads the directory.
 
-use super::nearness::{Geography, Moves};
+use super::memory::Memory;
+use super::nearness::Geography;
 use super::survey::{LedRange, NodeState, Order, Report, Survey};
+use super::traffic::{LoadReport, LoadReports, RangeLoad, WINDOW};
 use crate::node::Inner;
-use crate::node::dispatch::{DEMAND, LEADS, ORDERS, SURVEY};
+use crate::node::dispatch::{COPIES, DEMAND, LEADS, LOAD_REPORT, ORDERS, SURVEY};
 use futures::future::{join, join_all};
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
-use quorate_storage::{DIRECTORY_RANGE, Feature, NodeId, RangeId, ReplicaRole, Role, codec};
+use quorate_storage::{DIRECTORY_RANGE, Feature, NodeId, RangeId, Role, codec};
 use quorate_txn::router::Demand;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -22,14 +24,12 @@ const RANGES_PER_PAUSE: u32 = 1000;
 const REPORTING: Duration = Duration::from_secs(1);
 /// How long a round waits for a node to carry out its orders.
 const ORDERING: Duration = Duration::from_secs(5);
-/// A learner that is not promoted in this time is removed, and its node is avoided for as long again.
-const STALLED: Duration = Duration::from_secs(600);
 
 /// Plans until the node ends.
 pub(crate) async fn run(node: Weak<Inner>) {
-    let (mut learners, mut moves) = (Learners::default(), Moves::default());
+    let (mut memory, mut loads_due) = (Memory::default(), None);
     while let Some(inner) = node.upgrade() {
-        let pause = inner.plan_round(&mut learners, &mut moves).await.unwrap_or(PAUSE.0);
+        let pause = inner.plan_round(&mut memory, &mut loads_due).await.unwrap_or(PAUSE.0);
         let runtime = inner.runtime.clone();
         drop(inner);
         runtime.sleep(pause).await;
@@ -42,46 +42,34 @@ pub(super) fn pause(ranges: usize, has_orders: bool) -> Duration {
     base + base * u32::try_from(ranges).unwrap_or(u32::MAX) / RANGES_PER_PAUSE
 }
 
-/// Since when this planner has seen each learner that is to become a voter.
-#[derive(Default)]
-struct Learners(BTreeMap<(RangeId, NodeId), Instant>);
-
-impl Learners {
-    fn stalled(&mut self, survey: &Survey, now: Instant) -> BTreeSet<(RangeId, NodeId)> {
-        let of = |range: &LedRange| std::iter::repeat(range.descriptor.id).zip(range.nodes_with(ReplicaRole::Learner));
-        // With an even number of copies, one of them stays a learner permanently.
-        let awaited = survey.copies() % 2 == 1;
-        let current: BTreeSet<_> = survey.ranges.iter().filter(|_| awaited).flat_map(of).collect();
-        self.0.retain(|learner, since| {
-            now < *since + 2 * STALLED && (current.contains(learner) || now >= *since + STALLED)
-        });
-        for learner in current {
-            self.0.entry(learner).or_insert(now);
-        }
-        self.0.iter().filter(|(_, since)| now >= **since + STALLED).map(|(learner, _)| *learner).collect()
-    }
-}
-
 impl Inner {
     /// Runs one round if this node is the planner, and returns the pause before the next.
-    async fn plan_round(self: &Arc<Self>, learners: &mut Learners, moves: &mut Moves) -> Option<Duration> {
+    async fn plan_round(self: &Arc<Self>, memory: &mut Memory, loads_due: &mut Option<Instant>) -> Option<Duration> {
         let store = &self.running.store;
         let is_central = store.version().has(Feature::Planner);
         let leads = store.view(DIRECTORY_RANGE).is_some_and(|view| view.role == Role::Leader);
         // Every node keeps track of the silence of the others, for when it becomes the planner.
         let members = self.member_states().len();
         if (is_central && !leads) || members < 2 {
-            *learners = Learners::default();
-            moves.pause();
+            memory.pause();
+            *loads_due = None;
+            self.loads.copies.lock().clear();
             return None;
         }
-        let mut survey = self.survey(is_central).await;
-        survey.stalled = learners.stalled(&survey, self.runtime.now());
-        survey.due = moves.due(&mut survey, self.runtime.now());
-        let ranges = survey.ranges.len();
-        let orders = self.runtime.blocking(move || survey.plan()).await?;
+        let survey = self.survey(is_central).await;
+        let mut reports = None;
+        if is_central && loads_due.is_none_or(|due| self.runtime.now() >= due) {
+            *loads_due = Some(self.runtime.now() + WINDOW);
+            reports = Some(self.load_reports(&survey).await);
+        }
+        let (ranges, now, mut taken) = (survey.ranges.len(), self.runtime.now(), std::mem::take(memory));
+        let plan = move || (taken.plan(survey, reports.as_ref(), now), taken);
+        let orders;
+        (orders, *memory) = self.runtime.blocking(plan).await?;
+        *self.loads.copies.lock() = memory.copies.known();
         // A split may wait long for a large transaction, which is no reason to hurry.
-        let pause = pause(ranges, orders.values().flatten().any(|order| !matches!(order, Order::Halve(..))));
+        let hurries = orders.values().flatten().any(|order| !matches!(order, Order::Halve(..) | Order::Divide(..)));
+        let pause = pause(ranges, hurries);
         join_all(orders.into_iter().map(|(node, orders)| self.send_orders(node, orders))).await;
         Some(pause)
     }
@@ -111,13 +99,43 @@ impl Inner {
             ranges,
             replication_factor,
             range_size,
-            stalled: BTreeSet::new(),
             damaged: damaged.unwrap_or_default(),
             geography: Geography { demand, ..Geography::default() },
-            due: BTreeMap::new(),
             preferred: self.members.preferred(),
             is_central,
+            warm: self.loads.warm(),
+            allows_copies: self.running.store.version().has(Feature::LocalCopies),
+            ..Survey::default()
         }
+    }
+
+    /// The loads of the nodes that answer now. In a cluster with older releases they are estimated from the survey.
+    async fn load_reports(&self, survey: &Survey) -> LoadReports {
+        if !self.running.store.version().has(Feature::LoadReports) {
+            let mut reports = BTreeMap::from_iter(survey.nodes.keys().map(|node| (*node, LoadReport::default())));
+            for range in survey.ranges.iter().filter(|range| range.rate > 0) {
+                reports.entry(range.leader).or_default().ranges.insert(range.id(), Some(RangeLoad::estimate(range)));
+            }
+            return LoadReports(reports);
+        }
+        let ask = |node| async move {
+            match node == self.id {
+                true => Some((node, self.load_report())),
+                false => Some((node, codec::decode(&self.call(node, LOAD_REPORT, Vec::new(), REPORTING).await?).ok()?)),
+            }
+        };
+        let answering =
+            survey.nodes.iter().filter(|(_, (state, _))| matches!(state, NodeState::Live | NodeState::Draining));
+        LoadReports(join_all(answering.map(|(node, _)| ask(*node))).await.into_iter().flatten().collect())
+    }
+
+    /// The learners that `node` keeps as copies; none unless it is the planner.
+    pub(in crate::node) async fn copies_of_planner(&self, node: NodeId) -> Option<Vec<(RangeId, NodeId)>> {
+        if node == self.id {
+            return Some(self.loads.copies.lock().clone());
+        }
+        self.running.store.version().has(Feature::LocalCopies).then_some(())?;
+        codec::decode(&self.call(node, COPIES, Vec::new(), REPORTING).await?).ok()
     }
 
     /// The use that each gateway makes of the ranges; none on a local network, where it has no effect.

@@ -9,19 +9,20 @@
 //!   too few voters                                     promote learners, as many as make an odd number: 1 ─► 3 ─► 5
 //!   too many voters                                    remove the worst placed ones
 //!   a learner beside enough voters (a move)            it replaces the worst placed replica, which may be itself
+//!   a goal of the balance of load                      add a learner at its node, which begins a move
 //!   nothing of this, and a better node                 add a learner there, which begins a move
 //!   nodes are uneven, and every move would overshoot   halve a range
 //! ```
 //! A replica's placement is worse the more failure domains it shares with the others and, next, the fuller its node is.
-//! Large ranges are balanced by bytes and small ones by count, separately, so that neither hides the other.
+//! Large ranges are balanced by bytes and small ones by count, separately, so that neither hides the other. A warm range, and the
+//! replica at a range's home, stay where the balance of load has put them (`balance.rs`), unless a node is too full (`space.rs`).
 //!
 //! Invariant: a move lowers the overlap of domains, or keeps it and lowers the sum of the squared loads. So moves end.
 
 use super::Locality;
-use super::survey::{Fitness, LedRange, NodeState, Order, Survey, voters_among};
+use super::survey::{Fitness, LedRange, NodeState, Order, Survey, Swap, voters_among};
 use quorate_sort::IndirectSort;
 use quorate_storage::range::ReplicaChange::{AddLearner, Promote, Remove};
-use quorate_storage::range::{MemberChange, ReplicaChange};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ReplicaRole};
 use std::collections::BTreeMap;
 
@@ -41,6 +42,9 @@ const UNEVEN: (u64, u64) = (6, 8 << 20);
 pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
     let mut planner = Planner::new(survey);
     let mut steps: Vec<_> = survey.ranges.iter().map(|range| planner.repair(range)).collect();
+    for (range, step) in survey.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()) {
+        *step = planner.pursue_goal(range);
+    }
     let is_calm = survey.nodes.values().all(|(state, _)| !matches!(state, NodeState::Suspect | NodeState::Draining));
     if planner.is_complete && is_calm {
         let mut idle: Vec<_> = survey.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()).collect();
@@ -90,11 +94,6 @@ fn weight(range: &LedRange) -> u64 {
 /// Whether moving a replica between nodes with these loads brings them clearly closer.
 fn evens_out(range: &LedRange, from: u64, to: u64) -> bool {
     from.saturating_sub(to) > weight(range) + from / HYSTERESIS
-}
-
-fn change(range: &LedRange, changes: impl IntoIterator<Item = ReplicaChange>) -> Order {
-    let change = MemberChange { conf_ver: range.descriptor.conf_ver, changes: changes.into_iter().collect() };
-    Order::Change(range.descriptor.id, change)
 }
 
 struct Planner<'a> {
@@ -160,7 +159,7 @@ impl<'a> Planner<'a> {
         let staying = [kept.as_slice(), &learners].concat();
         let has_surplus = staying.len() > self.copies;
         if let Some(useless) = learners.iter().find(|learner| self.is_useless(range, **learner, has_surplus)) {
-            return Some(change(range, [Remove(*useless)]));
+            return Some(range.change([Remove(*useless)]));
         }
         let ready = survey.live(learners);
         if let Some(order) = self.repair_damage(range, &voters, ready.first().copied()) {
@@ -173,11 +172,11 @@ impl<'a> Planner<'a> {
             && let Some(node) = self.best_node(range, &staying)
         {
             self.count(range, node, ReplicaRole::Learner);
-            return Some(change(range, [AddLearner(node)]));
+            return Some(range.change([AddLearner(node)]));
         }
         let reachable = voters_among(self.copies.min(voters.len() + ready.len()));
         if reachable > voters.len() {
-            return Some(change(range, ready.into_iter().take(reachable - voters.len()).map(Promote)));
+            return Some(range.change(ready.into_iter().take(reachable - voters.len()).map(Promote)));
         }
         let wanted = self.voters_to_keep(kept.len(), lost.len());
         if voters.len() > wanted {
@@ -209,14 +208,14 @@ impl<'a> Planner<'a> {
             }
             self.repairing += range.bytes.max(REPAIRING.1);
             self.discount(range, damaged);
-            return Some(change(range, [Remove(damaged)]));
+            return Some(range.change([Remove(damaged)]));
         }
         if let Some(learner) = learner {
             return Some(self.replace(range, damaged, learner));
         }
         let node = self.best_node(range, &sound)?;
         self.count(range, node, ReplicaRole::Learner);
-        Some(change(range, [AddLearner(node)]))
+        Some(range.change([AddLearner(node)]))
     }
 
     /// Whether a node could become a further voter, now or when it answers again.
@@ -249,7 +248,7 @@ impl<'a> Planner<'a> {
             going.push(Remove(worst));
         }
         Some(if voters.contains(&range.leader) {
-            change(range, going)
+            range.change(going)
         } else {
             Order::Transfer(range.descriptor.id, voters)
         })
@@ -260,12 +259,12 @@ impl<'a> Planner<'a> {
     fn replace(&mut self, range: &LedRange, going: NodeId, learner: NodeId) -> Order {
         self.discount(range, going);
         if going != range.leader {
-            return change(range, [Promote(learner), Remove(going)]);
+            return range.change([Promote(learner), Remove(going)]);
         }
         let mut others = range.nodes_with(ReplicaRole::Voter);
         others.retain(|voter| *voter != going);
         if others.is_empty() {
-            return change(range, [Promote(learner)]);
+            return range.change([Promote(learner)]);
         }
         Order::Transfer(range.descriptor.id, self.survey.live(others))
     }
@@ -280,7 +279,26 @@ impl<'a> Planner<'a> {
             return Some(self.replace(range, going, learner));
         }
         self.discount(range, going);
-        Some(change(range, [Remove(going)]))
+        Some(range.change([Remove(going)]))
+    }
+
+    fn pursue_goal(&mut self, range: &LedRange) -> Option<Order> {
+        let Swap { from, to } = self.survey.wish(range).goal.swap?;
+        let voters = self.survey.sound_voters(range);
+        let is_possible =
+            voters.len() == range.descriptor.replicas.len() && voters.contains(&from) && !voters.contains(&to);
+        if !is_possible || self.load(to).incoming >= INCOMING {
+            return None;
+        }
+        self.count(range, to, ReplicaRole::Learner);
+        self.discount(range, from);
+        Some(range.change([AddLearner(to)]))
+    }
+
+    /// Whether the balance of bytes must leave the range's replica on `node` alone.
+    fn is_held(&self, range: &LedRange, node: NodeId) -> bool {
+        let wish = self.survey.wish(range);
+        (wish.is_warm && !wish.is_cramped) || wish.home == Some(node)
     }
 
     /// The smallest loads among the nodes that may be given a move.
@@ -310,7 +328,7 @@ impl<'a> Planner<'a> {
         let (_, from, to) = moves.max()?;
         self.count(range, to, ReplicaRole::Learner);
         self.discount(range, from);
-        Some(change(range, [AddLearner(to)]))
+        Some(range.change([AddLearner(to)]))
     }
 
     /// The least used of the ranges that could go from the fullest node to the emptiest, if all are too large for that.
@@ -323,23 +341,28 @@ impl<'a> Planner<'a> {
         let could_go = |range: &LedRange| {
             let (own, others): (Vec<_>, Vec<_>) =
                 range.descriptor.replicas.iter().map(|replica| replica.node).partition(|node| *node == from);
-            !own.is_empty() && !others.contains(&to) && self.overlap(to, &others) <= self.overlap(from, &others)
+            !own.is_empty()
+                && !others.contains(&to)
+                && self.survey.overlap(to, &others) <= self.survey.overlap(from, &others)
         };
         let is_large = |range: &LedRange| range.descriptor.id >= FIRST_USER_RANGE && range.bytes >= LARGE;
-        let ranges = || self.survey.ranges.iter().enumerate().filter(|(_, range)| is_large(range) && could_go(range));
+        let is_free = |range: &LedRange| is_large(range) && !self.is_held(range, from) && could_go(range);
+        let ranges = || self.survey.ranges.iter().enumerate().filter(|(_, range)| is_free(range));
         if ranges().any(|(_, range)| evens_out(range, most, least)) {
             return None;
         }
-        ranges().filter(|(_, range)| !range.is_indivisible).min_by_key(|(_, range)| range.rate)
+        let may_cut = |range: &LedRange| !range.is_indivisible && self.survey.wish(range).home.is_none();
+        ranges().filter(|(_, range)| may_cut(range)).min_by_key(|(_, range)| range.rate)
     }
 
     /// How much a move lowers the overlap and the difference of the two loads; `None` if it is not worth making.
     fn gain(&self, range: &LedRange, voters: &[NodeId], from: NodeId, to: NodeId) -> Option<(u64, u64)> {
         let others: Vec<NodeId> = voters.iter().copied().filter(|voter| *voter != from).collect();
-        let spread = self.overlap(from, &others).checked_sub(self.overlap(to, &others))?;
+        let spread = self.survey.overlap(from, &others).checked_sub(self.survey.overlap(to, &others))?;
         let [fuller, emptier] = [from, to].map(|node| self.load(node).like(range));
         // Every transaction needs the system's ranges, so they do not move for load.
-        let is_movable = range.descriptor.id >= FIRST_USER_RANGE && range.bytes <= self.survey.range_size;
+        let will_split = range.bytes > self.survey.range_size && !range.is_indivisible;
+        let is_movable = range.descriptor.id >= FIRST_USER_RANGE && !will_split && !self.is_held(range, from);
         (spread > 0 || (is_movable && evens_out(range, fuller, emptier)))
             .then_some((spread, fuller.saturating_sub(emptier)))
     }
@@ -356,7 +379,7 @@ impl<'a> Planner<'a> {
     }
 
     fn best_node(&self, range: &LedRange, beside: &[NodeId]) -> Option<NodeId> {
-        self.candidates(range).min_by_key(|node| (self.overlap(*node, beside), self.load(*node).like(range)))
+        self.candidates(range).min_by_key(|node| (self.survey.overlap(*node, beside), self.load(*node).like(range)))
     }
 
     fn worst(&self, range: &LedRange, replicas: &[NodeId]) -> Option<NodeId> {
@@ -365,6 +388,7 @@ impl<'a> Planner<'a> {
 
     /// The one of `choice` that `all` replicas can best do without. Among equals, a voter that does not lead.
     fn worst_of(&self, range: &LedRange, choice: &[NodeId], all: &[NodeId]) -> Option<NodeId> {
+        let wish = self.survey.wish(range);
         choice.iter().copied().max_by_key(|node| {
             let absence = match self.survey.state(*node) {
                 NodeState::Live => 0,
@@ -373,15 +397,12 @@ impl<'a> Planner<'a> {
                 NodeState::Dead | NodeState::Gone => 3,
             };
             let load = if absence == 0 { self.load(*node).like(range) } else { 0 };
-            let overlap = if absence == 0 { self.overlap(*node, all) } else { 0 };
+            let overlap = if absence == 0 { self.survey.overlap(*node, all) } else { 0 };
             let votes = range.descriptor.replica_on(*node).is_some_and(|replica| replica.role == ReplicaRole::Voter);
-            (absence, self.survey.is_damaged(range, *node), overlap, load, votes, *node != range.leader)
+            let is_given_up = wish.goal.swap.is_some_and(|swap| swap.from == *node);
+            let is_spare = wish.home != Some(*node) && wish.goal.swap.is_none_or(|swap| swap.to != *node);
+            let is_damaged = self.survey.is_damaged(range, *node);
+            (absence, is_damaged, overlap, is_given_up, is_spare, load, votes, *node != range.leader)
         })
-    }
-
-    fn overlap(&self, node: NodeId, others: &[NodeId]) -> u64 {
-        let locality = |node: &NodeId| self.survey.nodes.get(node).map(|(_, locality)| locality);
-        let Some(own) = locality(&node) else { return 0 };
-        others.iter().filter(|other| **other != node).filter_map(locality).map(|other| own.overlap(other)).sum()
     }
 }

@@ -1,17 +1,18 @@
-//! Measures the size and load of the ranges that this node leads, and splits those that are too large.
+//! Measures the size of the ranges that this node leads, and splits those that are too large.
 //!
 //! Sizes and split keys come from the engine's samples, off the Raft and apply threads. A range above the limit is cut into
 //! pieces of about half the limit. It is left alone while a large transaction has rows in it, and where no key divides it,
-//! as with one row that has a long history.
+//! as with one row that has a long history. A group is one key for this, until it exceeds the greatest automatic limit or a set one.
 
+use super::cuts::divides;
 use crate::node::Inner;
 use parking_lot::Mutex;
 use quorate_storage::keys::unescape_terminated;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Engine, Error, FIRST_USER_RANGE, Keyspace, RangeId, Span};
 use quorate_txn::mvcc::piece;
-use std::collections::BTreeMap;
-use std::sync::atomic::AtomicU8;
+use quorate_types::row::group_span;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -34,8 +35,6 @@ pub(crate) struct Sizes {
     ranges: Mutex<BTreeMap<RangeId, Measured>>,
     /// The setting; `None` is off. Held for a copy.
     merge_after: Mutex<Option<Duration>>,
-    /// See [`Inner::busy`].
-    pub(super) busy: AtomicU8,
 }
 
 #[derive(Default)]
@@ -44,15 +43,11 @@ struct Measured {
     applied: u64,
     bytes: u64,
     is_indivisible: bool,
-    /// The leadership's count of requests at the last round.
-    requests: u64,
-    /// Requests per second, smoothed.
-    rate: u64,
 }
 
 impl Sizes {
     pub(crate) fn new(engine: Arc<dyn Engine>) -> Sizes {
-        Sizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(MERGE_AFTER)), busy: AtomicU8::new(0) }
+        Sizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(MERGE_AFTER)) }
     }
 
     /// How long a small range must be idle before it is merged; `None` if merging is off.
@@ -73,20 +68,29 @@ impl Sizes {
         self.ranges.lock().get(&view.descriptor.id).is_some_and(|known| known.applied == view.applied)
     }
 
-    pub(super) fn bytes_and_rate(&self, range: RangeId) -> (u64, u64) {
-        self.ranges.lock().get(&range).map_or((0, 0), |known| (known.bytes, known.rate))
+    pub(super) fn bytes(&self, range: RangeId) -> u64 {
+        self.ranges.lock().get(&range).map_or(0, |known| known.bytes)
     }
 
     pub(super) fn is_indivisible(&self, range: RangeId) -> bool {
         self.ranges.lock().get(&range).is_some_and(|known| known.is_indivisible)
     }
 
-    fn measure(&self, view: &ReplicaView) -> Result<(), Error> {
+    fn set_indivisible(&self, range: RangeId, is_indivisible: bool) {
+        self.ranges.lock().entry(range).and_modify(|known| known.is_indivisible = is_indivisible);
+    }
+
+    pub(super) fn bytes_in(&self, span: &Span) -> Result<u64, Error> {
         let mut bytes = 0;
         for keyspace in Keyspace::OF_ROWS {
-            let samples = self.engine.sample(keyspace, &view.descriptor.span.in_keyspace(keyspace))?;
+            let samples = self.engine.sample(keyspace, &span.in_keyspace(keyspace))?;
             bytes += samples.iter().map(|sample| sample.bytes).sum::<u64>();
         }
+        Ok(bytes)
+    }
+
+    fn measure(&self, view: &ReplicaView) -> Result<(), Error> {
+        let bytes = self.bytes_in(&view.descriptor.span)?;
         let mut ranges = self.ranges.lock();
         let known = ranges.entry(view.descriptor.id).or_default();
         (known.generation, known.applied, known.bytes) = (view.descriptor.generation, view.applied, bytes);
@@ -95,7 +99,7 @@ impl Sizes {
     }
 
     /// The keys at which to split `span` now, ascending.
-    fn split_keys(&self, span: &Span, limit: u64) -> Result<Vec<Vec<u8>>, Error> {
+    fn split_keys(&self, span: &Span, limit: u64, group_limit: u64) -> Result<Vec<Vec<u8>>, Error> {
         let mut weights: BTreeMap<Vec<u8>, u64> = BTreeMap::new();
         for sample in self.engine.sample(Keyspace::Data, span)? {
             *weights.entry(piece::neighbour(&sample.key).to_vec()).or_default() += sample.bytes;
@@ -107,8 +111,30 @@ impl Sizes {
                 }
             }
         }
-        Ok(cuts(weights, limit))
+        Ok(cuts(gather_groups(weights, group_limit), limit))
     }
+}
+
+/// Moves the weight of each group to its start. That of a group above the limit goes to the starts of its pieces.
+fn gather_groups(mut weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> BTreeMap<Vec<u8>, u64> {
+    let mut gathered = BTreeMap::new();
+    while let Some((key, bytes)) = weights.pop_first() {
+        let Some((mut start, end)) = group_span(&key) else {
+            gathered.insert(key, bytes);
+            continue;
+        };
+        let behind = weights.split_off(&end);
+        let mut group = std::mem::replace(&mut weights, behind);
+        group.insert(key, bytes);
+        let inner = if group.values().sum::<u64>() > limit { cuts(group.clone(), limit) } else { Vec::new() };
+        for (key, bytes) in group {
+            if inner.binary_search(&key).is_ok() {
+                start = key;
+            }
+            *gathered.entry(start.clone()).or_default() += bytes;
+        }
+    }
+    gathered
 }
 
 /// Keys that divide weighted keys into equal pieces of at least half the limit. No cut leaves a sliver.
@@ -129,13 +155,14 @@ fn cuts(weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> Vec<Vec<u8>> {
 
 /// Measures and splits until the node ends.
 pub(crate) async fn run(node: Weak<Inner>) {
-    let mut last = None;
+    let mut limits = None;
     while let Some(inner) = node.upgrade() {
         let (runtime, began, led) = (inner.runtime.clone(), inner.runtime.now(), inner.led_views());
         inner.measure(led.iter().filter(|view| !inner.sizes.is_current(view)).cloned().collect()).await;
-        inner.update_rates(last.replace(began).map_or(PAUSE, |last| began - last));
+        let kept = BTreeSet::from_iter(led.iter().map(|view| view.descriptor.id));
+        inner.sizes.ranges.lock().retain(|range, _| kept.contains(range));
         let pause = ((runtime.now() - began) * IDLE_FACTOR).clamp(PAUSE, LONGEST_PAUSE);
-        inner.split_large(led).await;
+        inner.split_large(led, &mut limits).await;
         drop(inner);
         runtime.sleep(pause).await;
     }
@@ -155,7 +182,7 @@ impl Inner {
     }
 
     /// Runs a read of the engine on the blocking pool. Its failure stops the store.
-    async fn read_sizes<T: Send + 'static>(
+    pub(super) async fn read_sizes<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Sizes) -> Result<T, Error> + Send + 'static,
     ) -> Option<T> {
@@ -170,53 +197,63 @@ impl Inner {
         self.read_sizes(move |sizes| views.iter().try_for_each(|view| sizes.measure(view))).await
     }
 
-    /// Also forgets the user ranges that are led elsewhere by now.
-    fn update_rates(&self, elapsed: Duration) {
-        let usage = self.running.participants.usage();
-        self.sizes.ranges.lock().retain(|range, known| {
-            let Some((_, usage)) = usage.get(range) else { return *range < FIRST_USER_RANGE };
-            let requests = usage.requests.saturating_sub(std::mem::replace(&mut known.requests, usage.requests));
-            let rate = (requests as f64 / elapsed.max(PAUSE).as_secs_f64()) as u64;
-            known.rate = if known.rate == 0 { rate } else { known.rate.midpoint(rate) };
-            true
-        });
+    /// The size above which a group is cut.
+    fn group_size(&self) -> u64 {
+        self.settings().range_size.unwrap_or(AUTOMATIC.1)
     }
 
-    async fn split_large(&self, led: Vec<ReplicaView>) {
-        let limit = self.range_size(led.len());
+    /// `limits` are those of the last round, for ranges and for groups.
+    async fn split_large(&self, led: Vec<ReplicaView>, limits: &mut Option<(u64, u64)>) {
+        let (limit, group_limit) = (self.range_size(led.len()), self.group_size());
+        let are_new = limits.replace((limit, group_limit)) != Some((limit, group_limit));
         self.running.client.split_above(limit);
+        self.running.client.keep_groups(group_span, group_limit);
         for view in led {
             let range = view.descriptor.id;
-            if range >= FIRST_USER_RANGE && self.sizes.bytes_and_rate(range).0 > limit {
-                self.split_below(view, limit).await;
+            if range >= FIRST_USER_RANGE
+                && self.sizes.bytes(range) > limit
+                && (are_new || !self.sizes.is_indivisible(range))
+            {
+                let keys = self.keys_below(&view, limit).await;
+                self.split_at(&view, keys, "large").await;
             }
         }
     }
 
+    /// Splits a range in the middle, unless that divides the writes of its transactions.
     pub(super) async fn halve(&self, range: RangeId, generation: u64) {
         let view = self.running.store.view(range).filter(|view| view.descriptor.generation == generation);
         // Use a limit somewhat below the range's estimated size, so that it yields two pieces.
-        let limit = self.sizes.bytes_and_rate(range).0 / 5 * 4;
-        if let Some(view) = view.filter(|_| limit > 0) {
-            self.split_below(view, limit).await;
+        let limit = self.sizes.bytes(range) / 5 * 4;
+        let Some(view) = view.filter(|_| limit > 0) else { return };
+        let keys = self.keys_below(&view, limit).await;
+        match keys.first().and_then(|key| self.divides_writes(&view, key)) {
+            Some(false) => self.split_at(&view, keys, "large").await,
+            Some(true) => self.sizes.set_indivisible(range, true),
+            None => {}
         }
     }
 
-    async fn split_below(&self, view: ReplicaView, limit: u64) {
+    /// The keys that cut a range into pieces below `limit`.
+    async fn keys_below(&self, view: &ReplicaView, limit: u64) -> Vec<Vec<u8>> {
+        let (span, group_limit) = (view.descriptor.span.clone(), self.group_size());
+        let keys = self.read_sizes(move |sizes| sizes.split_keys(&span, limit, group_limit)).await;
+        self.sizes.set_indivisible(view.descriptor.id, keys.as_ref().is_some_and(Vec::is_empty));
+        keys.unwrap_or_default()
+    }
+
+    /// Splits a led range, which is too large or too busy, at ascending keys.
+    pub(super) async fn split_at(&self, view: &ReplicaView, keys: Vec<Vec<u8>>, why: &str) {
         let range = view.descriptor.id;
-        let keys = self.read_sizes(move |sizes| sizes.split_keys(&view.descriptor.span, limit)).await;
-        if let Some(known) = self.sizes.ranges.lock().get_mut(&range) {
-            known.is_indivisible = keys.as_ref().is_some_and(Vec::is_empty);
-        }
         // From the right, so that every cut is made by this leader.
-        for key in keys.into_iter().flatten().rev() {
+        for key in keys.into_iter().rev().filter(|key| divides(key, &view.descriptor.span)) {
             if self.running.participants.get(range).is_none_or(|leader| leader.has_large_transaction()) {
                 return;
             }
             if let Err(error) = self.split(key, false).await {
-                return tracing::debug!(%range, %error, "a large range will be split later");
+                return tracing::debug!(%range, %error, "a {why} range will be split later");
             }
-            tracing::info!(%range, "split a large range");
+            tracing::info!(%range, "split a {why} range");
         }
     }
 }
@@ -233,5 +270,19 @@ mod tests {
         assert_eq!(cut(&[10; 20]), [5, 10, 15]);
         assert_eq!(cut(&[1, 500, 1]), [0_u8; 0]);
         assert_eq!(cut(&[30, 500, 30]), [1, 2]);
+    }
+
+    #[test]
+    fn a_group_is_cut_only_above_its_own_limit() {
+        use quorate_types::row::TableKey;
+        let start = |group: u64| TableKey::table_span(TableKey::group_id(group)).start;
+        let key = |group: u64, row: u8| [start(group), vec![row]].concat();
+        let cut = |groups: &[u8]| {
+            let rows = (0..).zip(groups).flat_map(|(group, rows)| (0..*rows).map(move |row| (key(group, row), 10)));
+            cuts(gather_groups(rows.collect(), 400), 100)
+        };
+        assert_eq!(cut(&[30]), [[0_u8; 0]; 0]);
+        assert_eq!(cut(&[30, 4, 8]), [start(1), start(2)]);
+        assert_eq!(cut(&[8, 42]), [start(1), key(1, 21)]);
     }
 }

@@ -4,7 +4,7 @@ use super::nearness::Geography;
 use super::{Locality, leaders, replicas};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
-use quorate_storage::range::MemberChange;
+use quorate_storage::range::{MemberChange, ReplicaChange};
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaId, ReplicaRole};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -75,6 +75,16 @@ pub(crate) struct LedRange {
 }
 
 impl LedRange {
+    pub(super) fn id(&self) -> RangeId {
+        self.descriptor.id
+    }
+
+    /// The order that changes the present members.
+    pub(super) fn change(&self, changes: impl IntoIterator<Item = ReplicaChange>) -> Order {
+        let change = MemberChange { conf_ver: self.descriptor.conf_ver, changes: changes.into_iter().collect() };
+        Order::Change(self.id(), change)
+    }
+
     /// The nodes of all replicas but the learners.
     pub(super) fn voters(&self) -> Vec<NodeId> {
         self.descriptor
@@ -98,10 +108,38 @@ pub(crate) enum Order {
     Transfer(RangeId, Vec<NodeId>),
     /// Split the range in the middle, if it still has this generation.
     Halve(RangeId, u64),
+    /// Cut the range into so many pieces of equal load, if it still has this generation. Known since `Feature::LoadReports`.
+    Divide(RangeId, u64, u32),
+}
+
+/// The replacement of a voter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Swap {
+    pub(super) from: NodeId,
+    pub(super) to: NodeId,
+}
+
+/// A move for load. The default one changes nothing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Goal {
+    pub(super) swap: Option<Swap>,
+    pub(super) leader: Option<NodeId>,
+}
+
+/// The demands that a range's load makes on its placement.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Wish {
+    /// The range is placed by load, not by bytes and counts.
+    pub(super) is_warm: bool,
+    /// One of its nodes is too full for that.
+    pub(super) is_cramped: bool,
+    /// The main caller, which keeps its replica.
+    pub(super) home: Option<NodeId>,
+    pub(super) goal: Goal,
 }
 
 /// The cluster at one moment.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Survey {
     pub(super) nodes: BTreeMap<NodeId, (NodeState, Locality)>,
     /// The nodes that are not fit.
@@ -122,20 +160,38 @@ pub(super) struct Survey {
     pub(super) preferred: Locality,
     /// Whether other nodes report to this planner. In a cluster with older releases each node only repairs what it leads.
     pub(super) is_central: bool,
+    /// The requests per minute from which on a range is warm.
+    pub(super) warm: u64,
+    /// Whether the cluster's version has copies.
+    pub(super) allows_copies: bool,
+    /// The ranges with copies, which their descriptors here do not show.
+    pub(super) copied: BTreeSet<RangeId>,
+    pub(super) wishes: BTreeMap<RangeId, Wish>,
+    /// The ranges to divide for their load, each with its number of pieces.
+    pub(super) divisions: BTreeMap<RangeId, u32>,
 }
 
 impl Survey {
-    /// The orders of this round, by the node that carries them out.
-    pub(super) fn plan(&self) -> BTreeMap<NodeId, Vec<Order>> {
+    /// One step or none for each range.
+    pub(super) fn steps(&self) -> Vec<Option<Order>> {
         let mut steps = replicas::plan(self);
         leaders::plan(self, &mut steps);
-        let mut orders: BTreeMap<NodeId, Vec<Order>> = BTreeMap::new();
-        for (range, step) in self.ranges.iter().zip(steps) {
-            if let Some(step) = step {
-                orders.entry(range.leader).or_default().push(step);
-            }
+        for (range, step) in self.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()) {
+            let pieces = self.divisions.get(&range.id());
+            *step = pieces.map(|pieces| Order::Divide(range.id(), range.descriptor.generation, *pieces));
         }
-        orders
+        steps
+    }
+
+    pub(super) fn wish(&self, range: &LedRange) -> Wish {
+        self.wishes.get(&range.id()).copied().unwrap_or_default()
+    }
+
+    /// The cost of the failure domains that `node` shares with the `others`.
+    pub(super) fn overlap(&self, node: NodeId, others: &[NodeId]) -> u64 {
+        let locality = |node: &NodeId| self.nodes.get(node).map(|(_, locality)| locality);
+        let Some(own) = locality(&node) else { return 0 };
+        others.iter().filter(|other| **other != node).filter_map(locality).map(|other| own.overlap(other)).sum()
     }
 
     pub(super) fn state(&self, node: NodeId) -> NodeState {

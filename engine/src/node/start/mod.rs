@@ -201,7 +201,7 @@ pub(super) async fn start_release(
     node.inner.running.tasks.spawn(aging::collect_earlier(Arc::downgrade(&node.inner)));
     node.inner.running.tasks.spawn(super::health::monitor::sample(Arc::downgrade(&node.inner)));
     if node.inner.running.transport.is_some() {
-        node.inner.running.tasks.spawn(placement::split_by_load(Arc::downgrade(&node.inner)));
+        node.inner.loads.watch_process();
         node.inner.running.tasks.spawn(upkeep::names::resolve(Arc::downgrade(&node.inner)));
     }
     node.inner.monitor.history.event("node", format!("node {} started, release {}", id.0, env!("CARGO_PKG_VERSION")));
@@ -460,6 +460,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         stranger: dispatch.stranger.subscribe(),
         locality: profile.locality,
         peers: profile.peers,
+        loads: placement::Loads::default(),
         sizes,
         engine,
         monitor,
@@ -525,6 +526,8 @@ fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
     tasks.spawn(placement::take_over(node()));
     tasks.spawn(super::health::ailments::announce(node()));
     tasks.spawn(placement::split_by_size(node()));
+    tasks.spawn(placement::measure_load(node()));
+    tasks.spawn(placement::split_by_load(node()));
 }
 
 async fn run_participants(participants: Arc<Participants>) {

@@ -126,10 +126,16 @@ impl Node {
         self.gateway.jobs.wake.notify_one();
     }
 
-    /// Makes the node split ranges by load, for as long as `busy_time` tells how long its processor has worked.
+    /// Tells the node for how long its processor has worked. Without this, it always has room for more load.
     #[doc(hidden)]
     pub fn watch_load(&self, busy_time: impl Fn() -> Option<Duration> + Send + 'static) {
-        self.inner.watch_load(busy_time);
+        self.inner.loads.watch(busy_time);
+    }
+
+    /// Sets the requests per second from which on ranges are placed, cut and copied for their load, so that a small workload does it.
+    #[doc(hidden)]
+    pub fn place_by_load_from(&self, rate: u64) {
+        self.inner.loads.set_warm(rate);
     }
 
     /// The number of requests that the node has evaluated as a leader.

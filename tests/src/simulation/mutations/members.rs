@@ -1,4 +1,4 @@
-//! Bugs in the membership of ranges and of the cluster.
+//! Bugs in the membership of ranges and of the cluster, and in the placement of ranges.
 
 use super::{Finder, Mutation};
 
@@ -32,5 +32,15 @@ pub(super) const BUGS: &[Mutation] = &[
         name: "finalized-by-stale-row",
         what: "an upgrade is finalized by the release row of a node that was taken back",
         finder: Finder::Test("finalizing_by_a_stale_row_is_noticed"),
+    },
+    Mutation {
+        name: "cut-through-writes",
+        what: "a busy range is cut between the keys that its transactions write together",
+        finder: Finder::Test("a_cut_through_writes_is_noticed"),
+    },
+    Mutation {
+        name: "copies-taken-for-moves",
+        what: "a new planner takes the copies of a range for the learners of moves, and removes them",
+        finder: Finder::Test("copies_that_are_taken_for_moves_are_noticed"),
     },
 ];

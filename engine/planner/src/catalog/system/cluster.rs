@@ -21,7 +21,7 @@ pub(super) const TABLES: &[&str] = &[
     "nodes 12800 v node_id:int8 address:text sql_address:text status:text ranges:int8 leases:int8 version:text \
      max_cluster_version:int4 standing:text size_mb:int8 locality:text",
     "ranges 12801 v range_id:int8 start_key:text end_key:text table_name:text lease_holder:int8 replicas:int8[] \
-     learners:int8[] size_mb:int8 lagging:int8[]",
+     learners:int8[] size_mb:int8 lagging:int8[] copies:int8[]",
     "cluster_settings 12820 v name:text value:text default_value:text description:text",
     "warnings 12821 v kind:text message:text",
     "join_tokens 12802 v id:text state:text expires_at:timestamptz",

@@ -1,5 +1,8 @@
 //! The pure planner against a model cluster that carries out every order at once.
 
+mod cuts;
+mod load;
+
 use super::leaders::{ATTRACTS, KEEPS};
 use super::planner::pause;
 use super::survey::{Fitness, LedRange, NodeState, Order, Survey};
@@ -41,20 +44,7 @@ fn founded(sizes: impl IntoIterator<Item = u64>) -> Survey {
     let mut ranges: Vec<LedRange> = (1..).zip([0; 3].into_iter().chain(sizes)).map(range).collect();
     ranges[0].descriptor.span.start = vec![0x01];
     ranges.last_mut().unwrap().descriptor.span.end = vec![0xff];
-    let (nodes, unfit, stalled, damaged, geography, due, preferred) = Default::default();
-    Survey {
-        nodes,
-        unfit,
-        ranges,
-        replication_factor: 3,
-        range_size: 64 * MIB,
-        stalled,
-        damaged,
-        geography,
-        due,
-        preferred,
-        is_central: true,
-    }
+    Survey { ranges, replication_factor: 3, range_size: 64 * MIB, is_central: true, ..Survey::default() }
 }
 
 impl Survey {
@@ -73,23 +63,23 @@ impl Survey {
     fn settle(&mut self) -> Effort {
         let (mut effort, mut left) = (Effort::default(), BTreeSet::new());
         for _ in 0..1000 {
-            let orders = self.plan();
+            let orders = Vec::from_iter(self.steps().into_iter().flatten());
             if orders.is_empty() {
                 return effort;
             }
             effort.time += pause(self.ranges.len(), true);
-            orders.into_values().flatten().for_each(|order| self.obey(order, &mut effort, &mut left));
+            orders.into_iter().for_each(|order| self.obey(order, &mut effort, &mut left));
         }
-        panic!("no rest: {:?}", self.plan());
+        panic!("no rest: {:?}", self.steps());
     }
 
     fn obey(&mut self, order: Order, effort: &mut Effort, left: &mut BTreeSet<(RangeId, NodeId)>) {
-        let (Order::Change(id, _) | Order::Transfer(id, _) | Order::Halve(id, _)) = order;
+        let (Order::Change(id, _) | Order::Transfer(id, _) | Order::Halve(id, _) | Order::Divide(id, ..)) = order;
         let new_id = RangeId(self.ranges.len() as u64 + 1);
-        let range = &mut self.ranges[id.0 as usize - 1];
+        let range = self.ranges.iter_mut().find(|range| range.id() == id).unwrap();
         match order {
             // The planner looks at keys only to see that no range is missing, so the new half may be an empty span at the end.
-            Order::Halve(..) => {
+            Order::Halve(..) | Order::Divide(..) => {
                 range.bytes /= 2;
                 let descriptor =
                     RangeDescriptor { id: new_id, span: Span::new([0xff], [0xff]), ..range.descriptor.clone() };
@@ -239,7 +229,7 @@ fn replicas_spread_over_zones_and_are_even_inside_each() {
 }
 
 #[test]
-fn leaders_follow_callers_then_load_and_leave_a_draining_node() {
+fn leaders_follow_callers_then_counts_and_leave_a_draining_node() {
     let mut cluster = founded([0; 6]);
     cluster.grow_to(3);
     assert_eq!(cluster.leaders(), [2, 2, 2]);

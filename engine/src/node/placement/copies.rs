@@ -1,0 +1,206 @@
+//! Keeps learners as copies of small ranges that are much read and hardly written, on the nodes that read them (pure).
+//!
+//! ```text
+//!   a node reads much ─► Wanted ─► Kept ─► Going     its reads have ended, writes have begun, the range has grown, the node leaves
+//!                                   ▲  └─► a move    repair or balance wants a replica on that node, and finds it caught up
+//!   an unknown learner ─► Presumed ─┴────► a move    by whether its node reads the range
+//! ```
+//! A descriptor does not say why it has a learner. The planner knows those that it has added, and judges the others by the load: those
+//! of an earlier planner, and those that a split has passed on. It takes the copies out of its survey, so repair and balance never see them.
+//!
+//! Invariant: a node has at most [`PER_NODE`] copies that this planner has added.
+
+use super::survey::{Fitness, LedRange, NodeState, Order, Survey};
+use super::traffic::{LoadReports, RangeLoad};
+use super::waits::Waits;
+use quorate_net::runtime::Instant;
+use quorate_storage::mutation::planted;
+use quorate_storage::range::ReplicaChange::{AddLearner, Remove};
+use quorate_storage::{FIRST_USER_RANGE, NodeId, RangeId, ReplicaRole};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// The bytes of the largest range that gets copies.
+pub(super) const LARGEST: u64 = 64 << 20;
+/// The bytes above which a range loses them.
+const OUTGROWN: u64 = LARGEST / 2 * 3;
+/// The most copies on one node, and the most bytes of them.
+const PER_NODE: (usize, u64) = (16, 256 << 20);
+/// The most entries per minute with which a range gets copies, and with which it keeps them.
+const ENTRIES: (u32, u32) = (60, 180);
+/// The fewest requests for each entry with which a range gets copies.
+const READS_PER_ENTRY: u64 = 100;
+/// How long a copy outlasts the last sign of its use. Its node reports reads in batches, so any request counts.
+const LINGER: Duration = Duration::from_secs(20);
+/// The wait before a copy is made again, before it is doubled.
+const WAIT: Duration = Duration::from_secs(5);
+
+type Learner = (RangeId, NodeId);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    /// Not in the descriptor yet.
+    Wanted,
+    /// Not added by this planner, and not judged yet.
+    Presumed,
+    /// With the last time at which its node was seen to use the range.
+    Kept(Instant),
+    Going,
+}
+
+/// The planner's memory of the purposes of learners.
+#[derive(Debug, Default)]
+pub(super) struct Copies {
+    states: BTreeMap<Learner, State>,
+    /// The learners that are to become voters.
+    moves: BTreeSet<Learner>,
+    dropped: Waits<Learner>,
+}
+
+impl Copies {
+    fn of(&self, range: RangeId) -> Vec<(NodeId, State)> {
+        let states = self.states.range((range, NodeId(0))..=(range, NodeId(u64::MAX)));
+        states.map(|((_, node), state)| (*node, *state)).collect()
+    }
+
+    /// The learners that are known to be copies.
+    pub(super) fn known(&self) -> Vec<Learner> {
+        let known = self.states.iter().filter(|(_, state)| matches!(state, State::Kept(_) | State::Going));
+        known.map(|(learner, _)| *learner).collect()
+    }
+
+    /// Gives each learner of the survey its purpose, and forgets those that are gone.
+    pub(super) fn sort_out(&mut self, survey: &Survey, now: Instant) {
+        let mut learners = BTreeSet::new();
+        for range in &survey.ranges {
+            for node in range.nodes_with(ReplicaRole::Learner) {
+                learners.insert((range.id(), node));
+                self.recognize(survey, range, node, now);
+            }
+        }
+        // A range that is between two leaders is missing from the survey.
+        let (seen, is_complete) = (BTreeSet::from_iter(survey.ranges.iter().map(LedRange::id)), survey.is_complete());
+        let is_unseen = |range: &RangeId| !is_complete && !seen.contains(range);
+        self.moves.retain(|learner| learners.contains(learner) || is_unseen(&learner.0));
+        self.states
+            .retain(|learner, state| learners.contains(learner) || is_unseen(&learner.0) || *state == State::Wanted);
+    }
+
+    fn recognize(&mut self, survey: &Survey, range: &LedRange, node: NodeId, now: Instant) {
+        let learner = (range.id(), node);
+        let is_spare = range.voters().into_iter().filter(|it| survey.state(*it).stays()).count() >= survey.copies();
+        let may_be_copy = survey.allows_copies && is_spare && range.id() >= FIRST_USER_RANGE && range.bytes <= OUTGROWN;
+        let state = match self.states.get(&learner) {
+            None if self.moves.contains(&learner) || !may_be_copy || planted("copies-taken-for-moves") => {
+                self.moves.insert(learner);
+                return;
+            }
+            _ if !survey.state(node).stays() || survey.is_damaged(range, node) => State::Going,
+            None => State::Presumed,
+            Some(State::Wanted) => State::Kept(now),
+            Some(state) => *state,
+        };
+        self.states.insert(learner, state);
+    }
+
+    /// Decides by the load which copies stay, and which are wanted.
+    pub(super) fn judge(&mut self, survey: &Survey, reports: &LoadReports, now: Instant) {
+        self.states.retain(|_, state| *state != State::Wanted);
+        self.dropped.forgive(now);
+        let mut held: BTreeMap<NodeId, (usize, u64)> = BTreeMap::new();
+        for range in &survey.ranges {
+            for (node, state) in self.of(range.id()) {
+                let (count, bytes) = held.entry(node).or_default();
+                (*count, *bytes) = (*count + 1, *bytes + range.bytes);
+                if let Some(load) = reports.of(range) {
+                    self.judge_copy(range, load, (node, state), now);
+                }
+            }
+        }
+        for range in survey.ranges.iter().filter(|range| survey.allows_copies && range.id() >= FIRST_USER_RANGE) {
+            for node in reports.of(range).map(|load| self.readers(survey, range, load, now)).unwrap_or_default() {
+                let (count, bytes) = held.entry(node).or_default();
+                if *count < PER_NODE.0 && *bytes + range.bytes <= PER_NODE.1 {
+                    (*count, *bytes) = (*count + 1, *bytes + range.bytes);
+                    self.states.insert((range.id(), node), State::Wanted);
+                }
+            }
+        }
+    }
+
+    fn judge_copy(&mut self, range: &LedRange, load: &RangeLoad, (node, state): (NodeId, State), now: Instant) {
+        let learner = (range.id(), node);
+        let (is_worthwhile, is_used) = (range.bytes <= OUTGROWN && load.entries <= ENTRIES.1, load.rate_of(node) > 0);
+        match state {
+            State::Presumed | State::Kept(_) if is_worthwhile && is_used => {
+                self.states.insert(learner, State::Kept(now));
+            }
+            State::Presumed => self.release(learner),
+            State::Kept(used) if !is_worthwhile || now >= used + LINGER => {
+                self.states.insert(learner, State::Going);
+                self.dropped.note_move(learner, now);
+            }
+            State::Wanted | State::Kept(_) | State::Going => {}
+        }
+    }
+
+    /// The nodes that should be given a copy.
+    fn readers(&self, survey: &Survey, range: &LedRange, load: &RangeLoad, now: Instant) -> Vec<NodeId> {
+        let is_hardly_written = load.entries <= ENTRIES.0 && u64::from(load.entries) * READS_PER_ENTRY <= load.rate();
+        if !is_hardly_written || !load.is_steady || load.callers.len() < 2 || range.bytes > LARGEST {
+            return Vec::new();
+        }
+        // A load that cuts can share out needs no copies. The sample of a range that has some shows little of its load.
+        if load.is_divisible != Some(false) && !self.of(range.id()).iter().any(|(_, it)| matches!(it, State::Kept(_))) {
+            return Vec::new();
+        }
+        let needs_copy = |node: &NodeId| {
+            let is_sound = survey.state(*node) == NodeState::Live && survey.fitness(*node) < Fitness::Sick;
+            is_sound
+                && range.descriptor.replica_on(*node).is_none()
+                && self.dropped.is_over(&(range.id(), *node), WAIT, now)
+        };
+        let much = load.callers.iter().filter(|(_, rate)| u64::from(*rate) >= survey.warm);
+        much.map(|(node, _)| *node).filter(needs_copy).collect()
+    }
+
+    /// Makes a learner that of a move.
+    fn release(&mut self, learner: Learner) {
+        self.states.remove(&learner);
+        self.moves.insert(learner);
+    }
+
+    /// Takes the copies out of the descriptors.
+    pub(super) fn hide(&self, survey: &mut Survey) {
+        for range in &mut survey.ranges {
+            let id = range.id();
+            let is_copy = |node| self.states.contains_key(&(id, node));
+            range.descriptor.replicas.retain(|it| it.role != ReplicaRole::Learner || !is_copy(it.node));
+        }
+        survey.copied = self.states.keys().map(|(range, _)| *range).collect();
+    }
+
+    /// Adds the steps of copies to those of repair and balance, and notes the learners that those add.
+    pub(super) fn plan(&mut self, survey: &Survey, steps: &mut [Option<Order>]) {
+        for (range, step) in survey.ranges.iter().zip(steps).filter(|(range, _)| !range.descriptor.is_joint()) {
+            if let Some(Order::Change(_, change)) = step
+                && let [AddLearner(node)] = change.changes[..]
+            {
+                let is_there = self.states.get(&(range.id(), node)).is_some_and(|state| *state != State::Wanted);
+                self.release((range.id(), node));
+                step.take_if(|_| is_there);
+                continue;
+            }
+            let copies = self.of(range.id());
+            let mut wanted =
+                copies.iter().filter(|(node, it)| *it == State::Wanted && range.descriptor.replica_on(*node).is_none());
+            match (&step, copies.iter().find(|(_, state)| *state == State::Going), wanted.next()) {
+                (None | Some(Order::Change(..) | Order::Halve(..)), Some((node, _)), _) => {
+                    *step = Some(range.change([Remove(*node)]));
+                }
+                (None, None, Some((node, _))) => *step = Some(range.change([AddLearner(*node)])),
+                _ => {}
+            }
+        }
+    }
+}

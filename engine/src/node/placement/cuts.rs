@@ -1,0 +1,345 @@
+//! Finds the cuts of a busy range in a sample of its transactions (pure).
+//!
+//! ```text
+//!   around a lookup table   it is much read from several nodes and hardly written      made at once, so that it can be copied
+//!   between groups          both are warm, and they do not have the same main caller   made at once, so that each can go to its caller
+//!   between callers         a run of keys is one node's, and the next run another's    likewise
+//!   at even steps of work   the rest                                                   made when the planner asks for them
+//! ```
+//! A commit in two ranges costs several times one in a single range. So the writes of a transaction are a bond that a cut should
+//! not break, and so are the keys of one request, and all that a transaction uses in one group. Separate reads of other tables
+//! cost the same wherever they lie.
+//!
+//! Invariant: the bonds that a cut is the first to break have at most a third of the work on its lighter side.
+
+use super::copies::LARGEST;
+use quorate_sort::IndirectSort;
+use quorate_storage::mutation::planted;
+use quorate_storage::range::merge::MOST_CONTENT_BYTES;
+use quorate_storage::{NodeId, Span};
+use quorate_txn::footprint::Footprint;
+use quorate_types::row::{TableKey, group_span};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The fewest transactions that say anything about a range.
+pub(super) const ENOUGH: usize = 64;
+/// The work of a commit, in reads.
+const COMMIT: u64 = 7;
+/// The most steps into which the work is divided, and the fewest sampled requests in one.
+const STEPS: (u64, u64) = (64, 8);
+/// The most cuts between groups or callers that one sample gives.
+const MOST_CUTS: usize = 128;
+/// The fewest sampled transactions of a warm group.
+const GROUP_WITNESSES: usize = 3;
+/// The votes that a run of keys needs for its caller, and those that a request of another node takes away.
+const RUN_VOTES: (i64, i64) = (24, 3);
+/// A table is hardly written if this many reads come to one transaction that writes it.
+const READS_PER_WRITER: u64 = 50;
+
+/// The cuts that a sample suggests, ascending.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Cuts {
+    /// The cuts to make at once.
+    pub(super) due: Vec<Vec<u8>>,
+    /// The cuts that could share the load out, each with the share of the work before it.
+    even: Vec<(Vec<u8>, f64)>,
+}
+
+impl Cuts {
+    /// `warm` is the number of sampled requests that stands for a warm range; `bytes` estimates the size of a span. Without
+    /// `copies`, no table gets a range of its own.
+    pub(super) fn of(
+        sample: &[Footprint],
+        range: &Span,
+        warm: u64,
+        copies: bool,
+        bytes: &dyn Fn(&Span) -> u64,
+    ) -> Cuts {
+        let study = Study::new(sample, warm);
+        let lookups = if copies { study.lookups(range, bytes) } else { Vec::new() };
+        let mut due = study.sift(study.between_groups());
+        if due.is_empty() {
+            due = study.sift(study.between_callers());
+        }
+        for (table, _) in lookups.iter().filter(|(_, readers)| *readers > 1) {
+            due.extend(study.around(table, range, bytes));
+        }
+        due.indirect_sort();
+        due.dedup();
+        // Each piece of a copied table would cost its readers another promise.
+        let writers = sample.iter().filter(|it| !it.writes.is_empty()).count() as u64;
+        let is_copied = !lookups.is_empty() && writers * READS_PER_WRITER <= study.work && bytes(range) <= LARGEST;
+        Cuts { due, even: if is_copied { Vec::new() } else { study.even() } }
+    }
+
+    /// Whether a cut leaves a quarter of the work to each side. None does for a hot row, or for ascending keys.
+    pub(super) fn is_divisible(&self) -> bool {
+        self.even.iter().any(|(_, share)| (0.25..=0.75).contains(share))
+    }
+
+    /// The cuts that come nearest to so many equal pieces.
+    pub(super) fn for_pieces(&self, pieces: u32) -> Vec<Vec<u8>> {
+        let (piece, mut before, mut keys) = (1.0 / f64::from(pieces), 0.0, Vec::new());
+        for wanted in (1..pieces.min(STEPS.0 as u32)).map(|at| f64::from(at) * piece) {
+            let nearest = self.even.iter().min_by(|a, b| (a.1 - wanted).abs().total_cmp(&(b.1 - wanted).abs()));
+            if let Some((key, share)) = nearest.filter(|(_, share)| (share - before).min(1.0 - share) >= piece / 2.0) {
+                keys.push(key.clone());
+                before = *share;
+            }
+        }
+        keys
+    }
+}
+
+/// Whether a cut before `key` divides the span.
+pub(super) fn divides(key: &[u8], span: &Span) -> bool {
+    span.start.as_slice() < key && key < span.end.as_slice()
+}
+
+fn group_of(key: &[u8]) -> Option<Span> {
+    group_span(key).map(|(start, end)| Span::new(start, end))
+}
+
+/// The keys of the table that holds `key`. Those of a group do not name their table, so there each index stands alone.
+fn table_of(key: &[u8]) -> Option<Span> {
+    let (storage, index, _) = TableKey::parse(key)?;
+    Some(if TableKey::is_group(storage) { TableKey::span(storage, index) } else { TableKey::table_span(storage) })
+}
+
+/// The shortest key above `left` and not above `right`. Between two tenants' rows, it is the prefix of the second.
+fn separator(left: &[u8], right: &[u8]) -> Vec<u8> {
+    let common = left.iter().zip(right).take_while(|(one, other)| one == other).count();
+    right.iter().take(common + 1).copied().collect()
+}
+
+/// One request of the sample.
+struct Touch<'a> {
+    key: &'a [u8],
+    /// The place of its transaction in the sample.
+    transaction: usize,
+    gateway: NodeId,
+    work: u64,
+    /// The work of all touches before it.
+    before: u64,
+}
+
+/// The use of one table in the sample.
+#[derive(Default)]
+struct TableUse {
+    reads: BTreeMap<NodeId, u64>,
+    /// The transactions that only read one of its keys.
+    single_reads: u64,
+    writers: u64,
+}
+
+struct Study<'a> {
+    sample: &'a [Footprint],
+    warm: u64,
+    /// In key order.
+    touches: Vec<Touch<'a>>,
+    /// Each with the work that depends on it.
+    bonds: Vec<(Span, u64)>,
+    work: u64,
+}
+
+/// The spans that should stay whole for a transaction.
+fn bonds_of(footprint: &Footprint) -> Vec<(Span, u64)> {
+    let work = footprint.reads.len() as u64 + if footprint.writes.is_empty() { 0 } else { COMMIT };
+    let mut in_groups: BTreeMap<Span, Span> = BTreeMap::new();
+    for used in footprint.reads.iter().cloned().chain(footprint.writes.iter().map(|key| Span::point(key))) {
+        let Some(group) = group_of(&used.start).filter(|group| group.covers(&used)) else { continue };
+        let extent = in_groups.entry(group).or_insert_with(|| used.clone());
+        *extent = Span::new(used.start.min(extent.start.clone()), used.end.max(extent.end.clone()));
+    }
+    let written = footprint.written().filter(|_| !planted("cut-through-writes"));
+    let whole = written.into_iter().chain(in_groups.into_values()).map(|span| (span, work));
+    let requests = footprint.reads.iter().map(|span| (span.clone(), 1));
+    whole.chain(requests).filter(|(span, _)| span.single_key().is_none()).collect()
+}
+
+impl<'a> Study<'a> {
+    fn new(sample: &'a [Footprint], warm: u64) -> Study<'a> {
+        let mut touches = Vec::new();
+        for (transaction, footprint) in sample.iter().enumerate() {
+            let reads = footprint.reads.iter().map(|span| (span.start.as_slice(), 1));
+            let all = reads.chain(footprint.writes.first().map(|key| (key.as_slice(), COMMIT)));
+            touches.extend(all.map(|(key, work)| Touch {
+                key,
+                transaction,
+                gateway: footprint.gateway,
+                work,
+                before: 0,
+            }));
+        }
+        touches.indirect_sort_by(|one, other| one.key.cmp(other.key));
+        let mut work = 0;
+        for touch in &mut touches {
+            touch.before = work;
+            work += touch.work;
+        }
+        Study { sample, warm, touches, bonds: sample.iter().flat_map(bonds_of).collect(), work }
+    }
+
+    fn work_below(&self, key: &[u8]) -> u64 {
+        self.touches.get(self.touches.partition_point(|touch| touch.key < key)).map_or(self.work, |touch| touch.before)
+    }
+
+    /// The ascending `candidates` that break few bonds.
+    fn sift(&self, candidates: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+        let mut cuts: Vec<Vec<u8>> = Vec::new();
+        for key in candidates.into_iter().take(MOST_CUTS) {
+            let (last, below) = (cuts.last().map_or(&[][..], Vec::as_slice), self.work_below(&key));
+            let lighter = below.saturating_sub(self.work_below(last)).min(self.work - below);
+            let broken = self.bonds.iter().filter(|(span, _)| divides(&key, span) && !divides(last, span));
+            if lighter > 0 && 3 * broken.map(|(_, work)| work).sum::<u64>() <= lighter {
+                cuts.push(key);
+            }
+        }
+        cuts
+    }
+
+    /// The touches of each group, and of each stretch outside of groups.
+    fn by_group(&self) -> impl Iterator<Item = &[Touch<'a>]> {
+        let group = |touch: &Touch| TableKey::parse(touch.key).map(|it| it.0).filter(|it| TableKey::is_group(*it));
+        self.touches.chunk_by(move |one, other| group(one) == group(other))
+    }
+
+    fn between_groups(&self) -> Vec<Vec<u8>> {
+        let is_warm = |touches: &&[Touch]| {
+            let transactions = BTreeSet::from_iter(touches.iter().map(|touch| touch.transaction));
+            touches.len() as u64 >= self.warm && transactions.len() >= GROUP_WITNESSES
+        };
+        let warm =
+            Vec::from_iter(self.by_group().filter(is_warm).map(|touches| (touches[0].key, main_caller(touches))));
+        let apart = warm.windows(2).filter(|pair| pair[0].1.is_none() || pair[0].1 != pair[1].1);
+        let boundary = |left, right| group_of(right).map(|it| it.start).or_else(|| Some(group_of(left)?.end));
+        apart.filter_map(|pair| boundary(pair[0].0, pair[1].0)).collect()
+    }
+
+    fn between_callers(&self) -> Vec<Vec<u8>> {
+        let (mut rest, mut before, mut cuts) = (self.touches.as_slice(), None::<&Touch>, Vec::new());
+        while !rest.is_empty() {
+            let (length, votes) = first_run(rest);
+            let run;
+            (run, rest) = rest.split_at(length);
+            if votes < RUN_VOTES.0 || (length as u64) < self.warm {
+                continue;
+            }
+            let first = &run[0];
+            if let Some(last) = before.filter(|last| last.gateway != first.gateway && last.key < first.key) {
+                let group = group_of(first.key).filter(|group| !group.contains(last.key));
+                cuts.push(group.map_or_else(|| separator(last.key, first.key), |group| group.start));
+            }
+            before = run.last();
+        }
+        cuts
+    }
+
+    fn even(&self) -> Vec<(Vec<u8>, f64)> {
+        let step = self.work / (self.touches.len() as u64 / STEPS.1).clamp(1, STEPS.0);
+        let is_older = |touch: &Touch| touch.transaction < self.sample.len() / 2;
+        let mut halves = [0; 2];
+        self.touches.iter().for_each(|touch| halves[usize::from(is_older(touch))] += touch.work);
+        let (mut keys, mut next, mut passed) = (Vec::new(), step, [0; 2]);
+        for touches in self.by_group() {
+            let group = group_of(touches[0].key);
+            // A group is cut only when it is nearly alone in its range.
+            let is_open = group.is_none() || 4 * touches.len() >= 3 * self.touches.len();
+            for (at, touch) in touches.iter().enumerate() {
+                let is_boundary = at == 0 || (is_open && touches[at - 1].key < touch.key);
+                if touch.before >= next && is_boundary && lasts(passed, halves) {
+                    let start = group.as_ref().filter(|_| at == 0).map_or(touch.key, |group| group.start.as_slice());
+                    keys.push(start.to_vec());
+                    next = touch.before + step;
+                }
+                passed[usize::from(is_older(touch))] += touch.work;
+            }
+        }
+        let with_share = |key: Vec<u8>| {
+            let share = self.work_below(&key) as f64 / self.work as f64;
+            (key, share)
+        };
+        self.sift(keys).into_iter().map(with_share).collect()
+    }
+
+    /// The small, warm and hardly written tables that a copy would serve, each with the number of nodes that read it much. A
+    /// transaction that reads only one key would exchange that request for a promise, so such tables are better spread.
+    fn lookups(&self, range: &Span, bytes: &dyn Fn(&Span) -> u64) -> Vec<(Span, usize)> {
+        let mut tables: BTreeMap<Span, TableUse> = BTreeMap::new();
+        for footprint in self.sample {
+            let is_single =
+                footprint.writes.is_empty() && matches!(&footprint.reads[..], [it] if it.single_key().is_some());
+            for table in footprint.reads.iter().filter_map(|read| table_of(&read.start)) {
+                let used = tables.entry(table).or_default();
+                *used.reads.entry(footprint.gateway).or_default() += 1;
+                used.single_reads += u64::from(is_single);
+            }
+            for table in BTreeSet::from_iter(footprint.writes.iter().filter_map(|key| table_of(key))) {
+                tables.entry(table).or_default().writers += 1;
+            }
+        }
+        let lookup = |(table, used): (Span, TableUse)| {
+            let (reads, table) = (used.reads.values().sum::<u64>(), table.intersect(range)?);
+            let readers = used.reads.values().filter(|reads| **reads >= self.warm).count();
+            let is_lookup = readers > 0 && used.writers * READS_PER_WRITER <= reads && 2 * used.single_reads < reads;
+            (is_lookup && bytes(&table) <= LARGEST).then_some((table, readers))
+        };
+        tables.into_iter().filter_map(lookup).collect()
+    }
+
+    /// The cuts that part a lookup table from the writes and the bulk on either side. There are none if many transactions would then
+    /// commit in two ranges instead of one, or if it belongs to the group that they write.
+    fn around(&self, table: &Span, range: &Span, bytes: &dyn Fn(&Span) -> u64) -> Vec<Vec<u8>> {
+        let group = group_of(&table.start);
+        let suffers = |footprint: &&Footprint| {
+            let is_astride =
+                footprint.commits_alone && footprint.written().is_some_and(|written| written.covers(table));
+            let writes_group =
+                group.as_ref().is_some_and(|group| footprint.writes.iter().any(|key| group.contains(key)));
+            is_astride || writes_group
+        };
+        if 10 * self.sample.iter().filter(suffers).count() >= self.sample.len() {
+            return Vec::new();
+        }
+        // A small side that is not written would be merged back.
+        let hinders = |side: &Span| {
+            let is_written = self.sample.iter().flat_map(|it| &it.writes).any(|key| side.contains(key));
+            side.start < side.end && (is_written || bytes(side) > MOST_CONTENT_BYTES as u64)
+        };
+        let left = hinders(&Span::new(range.start.clone(), table.start.clone())).then(|| table.start.clone());
+        let right = hinders(&Span::new(table.end.clone(), range.end.clone())).then(|| table.end.clone());
+        left.into_iter().chain(right).collect()
+    }
+}
+
+/// The node that has sent two thirds of these requests.
+fn main_caller(touches: &[Touch]) -> Option<NodeId> {
+    let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
+    touches.iter().for_each(|touch| *counts.entry(touch.gateway).or_default() += 1);
+    counts.into_iter().find(|(_, count)| 3 * count >= 2 * touches.len()).map(|(node, _)| node)
+}
+
+/// The length of the prefix in which the first touch's node has most votes, and those votes. Neighbouring requests of one
+/// transaction vote once.
+fn first_run(touches: &[Touch]) -> (usize, i64) {
+    let (mut votes, mut best) = (0, (1, 0));
+    for (at, touch) in touches.iter().enumerate() {
+        if at == 0 || touches[at - 1].transaction != touch.transaction {
+            votes += if touch.gateway == touches[0].gateway { 1 } else { -RUN_VOTES.1 };
+        }
+        if votes <= 0 {
+            break;
+        }
+        if votes >= best.1 {
+            best = (at + 1, votes);
+        }
+    }
+    best
+}
+
+/// Whether a cut divides the older and the newer half of the sample alike, with `passed` of their work before it. One through
+/// ascending keys does not, and would soon have all of the load on one side.
+fn lasts(passed: [u64; 2], halves: [u64; 2]) -> bool {
+    let [one, other] = [0, 1].map(|half| passed[half] as f64 / halves[half].max(1) as f64);
+    one.min(other) > 0.0 && one.max(other) < 1.0 && (one - other).abs() <= 0.25
+}

@@ -1,0 +1,194 @@
+//! Samples the transactions of the busy ranges that this node leads, and makes the cuts for load (`cuts.rs`).
+//!
+//! A range is sampled if its callers other than the first would make it warm by themselves. So one whose requests come from a
+//! single node stays whole and pays nothing: the planner moves it to that node.
+
+use super::cuts::{Cuts, ENOUGH, divides};
+use super::load::{Epoch, epoch};
+use super::traffic::{RangeLoad, WINDOW};
+use crate::node::Inner;
+use crate::node::upkeep::rest;
+use quorate_net::runtime::Instant;
+use quorate_sort::IndirectSort;
+use quorate_storage::store::ReplicaView;
+use quorate_storage::{FIRST_USER_RANGE, Feature, RangeId, Role, Span};
+use quorate_txn::footprint::Footprint;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Weak;
+use std::time::Duration;
+
+/// The most ranges that are sampled at once.
+const AT_ONCE: usize = 8;
+/// The shortest and the longest time for a sample.
+const SAMPLING: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(30));
+/// The time after which a range is sampled again, and that after which a finding is forgotten.
+const FINDINGS: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(90));
+/// The percentage of its processors above which a node reports a range that it cannot cut.
+const BUSY: u8 = 70;
+/// The least time between two such reports.
+const REPORTS: Duration = Duration::from_mins(10);
+
+/// The results of the last samples.
+#[derive(Default)]
+pub(super) struct Findings {
+    found: BTreeMap<RangeId, Finding>,
+    /// The ranges whose writes must be known before they are halved.
+    asked: BTreeSet<RangeId>,
+}
+
+struct Finding {
+    generation: u64,
+    at: Instant,
+    /// `None` if the sample was too small, or the range has only one caller.
+    cuts: Option<Cuts>,
+    /// The extents of the writes of some transactions.
+    written: Vec<Span>,
+}
+
+impl Findings {
+    fn of(&self, range: RangeId, generation: u64) -> Option<&Finding> {
+        self.found.get(&range).filter(|finding| finding.generation == generation)
+    }
+
+    pub(super) fn is_divisible(&self, range: RangeId, generation: u64) -> Option<bool> {
+        self.of(range, generation)?.cuts.as_ref().map(Cuts::is_divisible)
+    }
+}
+
+#[derive(Default)]
+struct Watch {
+    /// The ranges that are being sampled, and since when.
+    sampling: BTreeMap<RangeId, (Epoch, Instant)>,
+    reported: Option<Instant>,
+}
+
+/// Samples and cuts until the node ends.
+pub(crate) async fn run(node: Weak<Inner>) {
+    let mut watch = Watch::default();
+    while let Some(inner) = node.upgrade() {
+        inner.end_samples(&mut watch).await;
+        inner.begin_samples(&mut watch);
+        rest(inner, WINDOW / 2).await;
+    }
+}
+
+impl Inner {
+    fn led_view(&self, range: RangeId) -> Option<ReplicaView> {
+        self.running.store.view(range).filter(|view| view.role == Role::Leader)
+    }
+
+    /// Whether cuts for load can be of use: the pieces have somewhere to go, and are not merged at once.
+    fn cuts_for_load(&self) -> bool {
+        let enough = self.settings().replication_factor().clamp(2, 3);
+        self.running.store.version().has(Feature::LoadReports)
+            && self.sizes.merge_after().is_none_or(|after| after >= WINDOW)
+            && self.member_states().values().filter(|state| state.stays()).count() >= enough
+    }
+
+    fn is_shared(&self, load: &RangeLoad) -> bool {
+        load.top_caller().is_some_and(|(_, first)| load.rate() >= first + self.loads.warm())
+    }
+
+    fn begin_samples(&self, watch: &mut Watch) {
+        let (now, mut loads) = (self.runtime.now(), Vec::from_iter(self.loads.all()));
+        loads.retain(|(range, load)| *range >= FIRST_USER_RANGE && self.is_shared(load));
+        if !loads.is_empty() && !self.cuts_for_load() {
+            loads.clear();
+        }
+        let mut findings = self.loads.findings.lock();
+        findings.found.retain(|_, finding| now < finding.at + FINDINGS.1);
+        let last = |range: RangeId, load: &RangeLoad| findings.of(range, load.generation).map(|finding| finding.at);
+        loads.retain(|(range, load)| last(*range, load).is_none_or(|at| now >= at + FINDINGS.0));
+        loads.indirect_sort_by_key(|(range, load)| (last(*range, load), Reverse(load.requests)));
+        let asked = std::mem::take(&mut findings.asked);
+        drop(findings);
+        for range in asked.into_iter().chain(loads.into_iter().map(|(range, _)| range)) {
+            if watch.sampling.len() < AT_ONCE
+                && !watch.sampling.contains_key(&range)
+                && let Some((view, leader)) = self.led_view(range).zip(self.running.participants.get(range))
+            {
+                leader.begin_sample();
+                watch.sampling.insert(range, (epoch(&view), now));
+            }
+        }
+    }
+
+    async fn end_samples(&self, watch: &mut Watch) {
+        for (range, (sampled_epoch, since)) in std::mem::take(&mut watch.sampling) {
+            let Some(leader) = self.running.participants.get(range) else { continue };
+            let Some(view) = self.led_view(range).filter(|view| epoch(view) == sampled_epoch) else {
+                leader.end_sample();
+                continue;
+            };
+            let (load, age) = (self.loads.of(range), self.runtime.now() - since);
+            let is_telling = load.is_steady && leader.sampled().is_some_and(|sampled| sampled >= ENOUGH);
+            if age < SAMPLING.0 || (age < SAMPLING.1 && self.is_shared(&load) && !is_telling) {
+                watch.sampling.insert(range, (sampled_epoch, since));
+                continue;
+            }
+            let sample = leader.end_sample();
+            let written = sample.iter().filter_map(Footprint::written).take(ENOUGH).collect();
+            let is_of_use = is_telling && self.is_shared(&load) && self.cuts_for_load();
+            let cuts = if is_of_use { self.study(&view, &load, sample).await } else { None };
+            let due = cuts.as_ref().map(|cuts| cuts.due.clone()).unwrap_or_default();
+            if due.is_empty() && cuts.as_ref().is_some_and(|cuts| !cuts.is_divisible()) {
+                self.report_hot(range, &load, watch);
+            }
+            // The planner must not ask for other cuts while those that are due are being made.
+            let cuts = cuts.filter(|_| due.is_empty());
+            let finding = Finding { generation: view.descriptor.generation, at: self.runtime.now(), cuts, written };
+            self.loads.findings.lock().found.insert(range, finding);
+            self.split_at(&view, due, "busy").await;
+        }
+    }
+
+    async fn study(&self, view: &ReplicaView, load: &RangeLoad, sample: Vec<Footprint>) -> Option<Cuts> {
+        let requests: u64 = sample.iter().map(|footprint| footprint.requests).sum();
+        let warm = (self.loads.warm() * requests).div_ceil(load.rate().max(1));
+        let (span, copies) = (view.descriptor.span.clone(), self.running.store.version().has(Feature::LocalCopies));
+        // A failure of the engine is left to the next measurement of sizes.
+        let study = move |sizes: &super::Sizes| {
+            Ok(Cuts::of(&sample, &span, warm, copies, &|span| sizes.bytes_in(span).unwrap_or(u64::MAX)))
+        };
+        self.read_sizes(study).await
+    }
+
+    fn report_hot(&self, range: RangeId, load: &RangeLoad, watch: &mut Watch) {
+        let now = self.runtime.now();
+        if self.busy() <= BUSY || watch.reported.is_some_and(|reported| now < reported + REPORTS) {
+            return;
+        }
+        let all: u64 = self.loads.all().range(FIRST_USER_RANGE..).map(|(_, load)| load.rate()).sum();
+        if 4 * load.rate() >= all {
+            watch.reported = Some(now);
+            let why = "its transactions meet in a few rows, in an index or at its end; see quorate.heat";
+            self.monitor.history.event("load", format!("{range} keeps this node busy and cannot be split: {why}"));
+        }
+    }
+
+    /// Cuts a range into about so many pieces of equal load.
+    pub(super) async fn divide(&self, range: RangeId, generation: u64, pieces: u32) {
+        let cuts = self.loads.findings.lock().of(range, generation).and_then(|finding| finding.cuts.clone());
+        let view = self.led_view(range).filter(|view| view.descriptor.generation == generation);
+        if let Some((cuts, view)) = cuts.zip(view) {
+            self.split_at(&view, cuts.for_pieces(pieces), "busy").await;
+        }
+    }
+
+    /// Whether a cut before `key` would divide the writes of over a quarter of the range's writers; `None` until a sample tells.
+    pub(super) fn divides_writes(&self, view: &ReplicaView, key: &[u8]) -> Option<bool> {
+        let (range, is_written) = (view.descriptor.id, self.loads.of(view.descriptor.id).entries > 0);
+        let mut findings = self.loads.findings.lock();
+        match findings.of(range, view.descriptor.generation) {
+            Some(Finding { written, .. }) => {
+                Some(4 * written.iter().filter(|it| divides(key, it)).count() > written.len())
+            }
+            None if is_written => {
+                findings.asked.insert(range);
+                None
+            }
+            None => Some(false),
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! The planner's memory of each range's load and of its main caller, which it calls the range's home (pure).
+//!
+//! A leader's measurements begin anew with each move and each split. Meanwhile the planner keeps the last ones, so that the load does
+//! not seem to vanish, and the balance of bytes does not undo what the balance of load has done.
+
+use super::survey::Survey;
+use super::traffic::{LoadReports, RangeLoad};
+use quorate_net::runtime::Instant;
+use quorate_storage::{FIRST_USER_RANGE, NodeId, RangeId, Span};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The percentage of a range's requests with which a node becomes its home, and that with which it stays so.
+const HOME_SHARE: (u64, u64) = (70, 60);
+/// How long a home outlasts its share while other nodes use the range, and while none does. The first covers the time in which the
+/// averages follow clients that have moved.
+const HOME_LASTS: (Duration, Duration) = (Duration::from_secs(10), Duration::from_mins(10));
+/// How long a range stays warm after its load has gone.
+const COOLING: Duration = Duration::from_secs(30);
+
+/// The last known load of a range.
+#[derive(Clone, Debug)]
+pub(super) struct Heat {
+    span: Span,
+    generation: u64,
+    pub(super) load: RangeLoad,
+    /// When it last had the load of a warm range, if it still counts as one.
+    warm: Option<Instant>,
+    /// The main caller, and when it last had its share.
+    home: Option<(NodeId, Instant)>,
+}
+
+impl Heat {
+    pub(super) fn is_warm(&self) -> bool {
+        self.warm.is_some()
+    }
+
+    /// Whether its load at this moment is a reason to move it.
+    pub(super) fn is_current(&self, now: Instant) -> bool {
+        self.warm == Some(now)
+    }
+
+    pub(super) fn home(&self) -> Option<NodeId> {
+        self.home.map(|(node, _)| node)
+    }
+
+    /// The home, if it has its share at this moment.
+    pub(super) fn current_home(&self, now: Instant) -> Option<NodeId> {
+        self.home.filter(|(_, confirmed)| *confirmed == now).map(|(node, _)| node)
+    }
+
+    /// Draws the conclusions from a new measurement.
+    fn judge(&mut self, warm: u64, now: Instant) {
+        let load = &self.load;
+        if !load.is_steady || load.rate() < if self.is_warm() { warm / 2 } else { warm } {
+            return;
+        }
+        self.warm = Some(now);
+        let has_share = |rate: u64, share: u64| 100 * rate >= share * load.rate();
+        let attracts = load.top_caller().filter(|(_, rate)| has_share(*rate, HOME_SHARE.0)).map(|(node, _)| node);
+        match attracts.or(self.home().filter(|home| has_share(load.rate_of(*home), HOME_SHARE.1))) {
+            Some(home) => self.home = Some((home, now)),
+            None => self.home = self.home.filter(|(_, confirmed)| now < *confirmed + HOME_LASTS.0),
+        }
+    }
+}
+
+/// The ranges that are used, or were lately.
+#[derive(Debug, Default)]
+pub(super) struct Heats(pub(super) BTreeMap<RangeId, Heat>);
+
+impl Heats {
+    /// Passes the heat of each range that was split or merged on to the ranges that now hold its keys. The survey must be complete.
+    pub(super) fn follow_splits(&mut self, survey: &Survey) {
+        let mut heirs = Vec::new();
+        self.0.retain(|id, heat| {
+            let rest = &survey.ranges[survey.ranges.partition_point(|it| it.descriptor.span.end <= heat.span.start)..];
+            let pieces = &rest[..rest.partition_point(|it| it.descriptor.span.start < heat.span.end)];
+            if pieces.first().is_some_and(|it| (it.descriptor.id, it.descriptor.generation) == (*id, heat.generation)) {
+                return true;
+            }
+            for piece in pieces.iter().map(|piece| &piece.descriptor) {
+                let (span, load) = (piece.span.clone(), heat.load.part(pieces.len() as u32));
+                heirs.push((piece.id, Heat { span, generation: piece.generation, load, ..*heat }));
+            }
+            false
+        });
+        for (id, heat) in heirs {
+            self.0.entry(id).or_insert(heat);
+        }
+    }
+
+    pub(super) fn learn(&mut self, survey: &Survey, reports: &LoadReports, now: Instant) {
+        for range in &survey.ranges {
+            let descriptor = &range.descriptor;
+            let Some(load) = reports.of(range).filter(|load| load.requests > 0 || self.0.contains_key(&descriptor.id))
+            else {
+                continue;
+            };
+            let (warm, home) = self.0.get(&descriptor.id).map_or((None, None), |heat| (heat.warm, heat.home));
+            let (span, generation) = (descriptor.span.clone(), descriptor.generation);
+            let mut heat = Heat { span, generation, load: load.clone(), warm, home };
+            // Every transaction needs the system's ranges, so they count as load but do not move for it.
+            if descriptor.id >= FIRST_USER_RANGE {
+                heat.judge(survey.warm, now);
+            }
+            self.0.insert(descriptor.id, heat);
+        }
+        self.0.retain(|_, heat| {
+            heat.warm = heat.warm.filter(|last| now < *last + COOLING);
+            heat.home = heat.home.filter(|(_, confirmed)| now < *confirmed + HOME_LASTS.1);
+            heat.load.requests > 0 || heat.is_warm() || heat.home.is_some()
+        });
+    }
+}

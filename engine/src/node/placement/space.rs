@@ -1,0 +1,46 @@
+//! Limits the bytes that placement by load gathers on one node (pure). Disks are taken to be of equal size.
+//!
+//! A node takes replicas for load up to one bound, and gives them up above a higher one, so that none goes back and forth.
+
+use super::survey::Survey;
+use quorate_storage::NodeId;
+use std::collections::BTreeMap;
+
+/// A node takes no replica for load beyond this percentage of the mean bytes, plus these bytes.
+const CROWDED: (u64, u64) = (125, 1 << 30);
+/// Beyond this percentage and these bytes, the balance of bytes may move any of its replicas.
+const FULL: (u64, u64) = (150, 2 << 30);
+
+/// The bytes of each node's replicas.
+pub(super) struct Space {
+    bytes: BTreeMap<NodeId, u64>,
+    mean: u64,
+}
+
+impl Space {
+    pub(super) fn of(survey: &Survey) -> Space {
+        let mut space = Space { bytes: BTreeMap::new(), mean: 0 };
+        for range in &survey.ranges {
+            range.descriptor.replicas.iter().for_each(|replica| space.add(replica.node, range.bytes));
+        }
+        let nodes = survey.nodes.values().filter(|(state, _)| state.stays()).count() as u64;
+        space.mean = space.bytes.values().sum::<u64>() / nodes.max(1);
+        space
+    }
+
+    pub(super) fn add(&mut self, node: NodeId, bytes: u64) {
+        *self.bytes.entry(node).or_default() += bytes;
+    }
+
+    pub(super) fn fits(&self, node: NodeId, bytes: u64) -> bool {
+        self.is_within(node, bytes, CROWDED)
+    }
+
+    pub(super) fn is_full(&self, node: NodeId) -> bool {
+        !self.is_within(node, 0, FULL)
+    }
+
+    fn is_within(&self, node: NodeId, more: u64, (percent, slack): (u64, u64)) -> bool {
+        self.bytes.get(&node).copied().unwrap_or_default() + more <= self.mean / 100 * percent + slack
+    }
+}

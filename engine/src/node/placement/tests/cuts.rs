@@ -1,0 +1,111 @@
+//! The cuts that samples of typical workloads suggest.
+
+use super::super::cuts::Cuts;
+use quorate_storage::{NodeId, Span};
+use quorate_txn::footprint::Footprint;
+use quorate_types::row::TableKey;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+fn key(storage: u32, index: u32, columns: &[u16]) -> Vec<u8> {
+    TableKey::prefix(storage, index).into_iter().chain(columns.iter().flat_map(|it| it.to_be_bytes())).collect()
+}
+
+fn row(table: u32, id: u16) -> Vec<u8> {
+    key(table, 1, &[id])
+}
+
+fn transaction(gateway: u16, reads: Vec<Vec<u8>>, mut writes: Vec<Vec<u8>>) -> Footprint {
+    writes.sort_unstable();
+    let reads = reads.iter().map(|key| Span::point(key)).collect();
+    Footprint { gateway: NodeId(gateway.into()), requests: 0, reads, writes, commits_alone: true }
+}
+
+/// The cuts for a thousand transactions in small tables. Each is made from its number, and from random numbers below 1000.
+fn cuts(make: impl Fn(u16, &mut dyn FnMut() -> u16) -> Footprint) -> Cuts {
+    let mut rng = StdRng::seed_from_u64(1);
+    let sample = Vec::from_iter((0..1_000).map(|number| make(number, &mut || rng.random_range(0..1_000))));
+    Cuts::of(&sample, &Span::new([0x10], [0xff]), 20, true, &|_| 0)
+}
+
+#[test]
+fn independent_rows_are_cut_by_their_load_only_on_request() {
+    let cuts = cuts(|_, any| transaction(any() % 9, vec![row(7, (any() / 10).pow(2))], vec![]));
+    assert!(cuts.due.is_empty() && cuts.is_divisible());
+    let halves = cuts.for_pieces(2);
+    assert!(halves.len() == 1 && (row(7, 45 * 45)..row(7, 55 * 55)).contains(&halves[0]), "{halves:?}");
+    assert_eq!(cuts.for_pieces(12).len(), 11);
+}
+
+#[test]
+fn reads_of_other_tables_do_not_make_a_cut_look_crossed() {
+    let cuts = cuts(|number, any| {
+        let own = row(8, any());
+        let writes = vec![if number % 5 == 0 { row(7 + 2 * u32::from(number % 2), any()) } else { own.clone() }];
+        transaction(any() % 9, vec![row(7, any()), own, row(9, any())], writes)
+    });
+    assert!(cuts.due.is_empty() && cuts.is_divisible());
+}
+
+#[test]
+fn no_cut_parts_rows_from_their_index_or_divides_a_hot_row_or_ascending_keys() {
+    let indexed = cuts(|_, any| transaction(any() % 9, vec![], vec![row(7, any()), key(7, 2, &[any()])]));
+    let transfers = cuts(|_, any| transaction(any() % 9, vec![], vec![row(7, any()), row(7, any())]));
+    let hot =
+        cuts(|number, any| transaction(any() % 9, vec![row(7, if number % 7 == 0 { any() } else { 500 })], vec![]));
+    let ascending = cuts(|number, any| transaction(any() % 9, vec![], vec![row(7, number + any() % 5)]));
+    for cuts in [indexed, transfers, hot, ascending] {
+        assert!(cuts.due.is_empty() && !cuts.is_divisible(), "{cuts:?}");
+    }
+}
+
+#[test]
+fn warm_groups_are_parted_unless_they_have_one_caller() {
+    let group = |tenant: u16| TableKey::group_id(tenant.into());
+    let due = |gateway: fn(u16, u16) -> u16| {
+        let order = |number: u16, any: &mut dyn FnMut() -> u16| {
+            let (tenant, supplier) = (number % 4, if any() < 100 { any() % 4 } else { number % 4 });
+            let writes = vec![key(group(tenant), 1, &[any()]), key(group(supplier), 2, &[any()])];
+            transaction(gateway(tenant, any()), writes.clone(), writes)
+        };
+        cuts(order).due
+    };
+    let start = |tenant| TableKey::table_span(group(tenant)).start;
+    assert_eq!(due(|tenant, _| tenant), [1, 2, 3].map(start));
+    assert_eq!(due(|_, any| any % 9), [1, 2, 3].map(start));
+    assert_eq!(due(|tenant, _| tenant / 2), [start(2)]);
+}
+
+#[test]
+fn a_group_is_not_cut_through_its_transactions() {
+    let group = TableKey::group_id(0);
+    let orders = cuts(|_, any| transaction(any() % 9, vec![key(group, 1, &[any()])], vec![key(group, 2, &[any()])]));
+    assert!(orders.due.is_empty() && !orders.is_divisible(), "{orders:?}");
+    assert!(cuts(|_, any| transaction(any() % 9, vec![], vec![row(group, any())])).is_divisible());
+}
+
+#[test]
+fn a_table_is_cut_where_its_caller_changes() {
+    let cuts = cuts(|number, any| {
+        let writes = vec![key(7, 1, &[number % 3, any()]), key(7, 1, &[number % 3, any()])];
+        transaction(number % 3, writes.clone(), writes)
+    });
+    assert_eq!(cuts.due, [row(7, 1), row(7, 2)]);
+}
+
+#[test]
+fn a_lookup_table_gets_its_own_range_unless_that_divides_commits() {
+    let due = |written: &'static [u32], commits_alone| {
+        let order = |_, any: &mut dyn FnMut() -> u16| {
+            let (reads, writes) =
+                (vec![row(8, any()), row(8, any())], written.iter().map(|it| row(*it, any())).collect());
+            Footprint { commits_alone, ..transaction(any() % 9, reads, writes) }
+        };
+        cuts(order).due
+    };
+    let Span { start, end } = TableKey::table_span(8);
+    assert_eq!(due(&[9], true), std::slice::from_ref(&end));
+    assert_eq!(due(&[7, 9], false), [start, end]);
+    assert!(due(&[7, 9], true).is_empty() && due(&[8, 9], true).is_empty());
+    assert!(!cuts(|_, any| transaction(any() % 9, vec![row(8, any()), row(8, any())], vec![])).is_divisible());
+}
