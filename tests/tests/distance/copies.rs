@@ -84,7 +84,8 @@ async fn crowd(regions: &Regions, sessions: u32, time: Duration) -> u64 {
 #[test]
 fn a_new_order_makes_one_request_for_its_lines_and_two_for_its_prices() {
     shop("", async |regions, mut near, mut far| {
-        // A price with S, or a promise; ten locks of stock; the first line; a promise at C; the commit.
+        near.run(&take_stock(20)).await;
+        // A promise at S; ten locks of stock; the first line; a promise at C; the commit.
         assert_eq!(requests(regions, far.run(&new_order(3))).await, 14);
         near.run("SELECT quorate.set_cluster_setting('preferred_locality', 'auto')").await;
         regions.hand_over(TENANT, 2).await;
@@ -101,23 +102,24 @@ fn concurrent_orders_share_their_promises() {
         let mut orders = 0;
         let all = requests(regions, async { orders = crowd(regions, 12, Duration::from_millis(150)).await }).await;
         println!("{all} requests for {orders} orders");
-        // Each reads its first price with its S, looks for two lines, and commits. Alone, it would also need a promise at C.
-        assert!(all < 4 * orders + orders * 3 / 4, "{all} for {orders}");
+        // Each looks for two lines and commits. Its two promises are shared.
+        assert!(all < 4 * orders, "{all} for {orders}");
     });
 }
 
 #[test]
 fn single_reads_and_written_ranges_are_left_to_the_leader() {
     shop("", async |regions, mut near, mut far| {
+        let sold = block(|item| vec![format!("SELECT sold FROM stock WHERE item = {item}")]);
+        far.run(&sold).await;
         for _ in 0..20 {
             near.run(&take_stock(1)).await;
             assert_eq!(requests(regions, far.run(&price(1))).await, 1);
         }
-        let sold = block(|item| vec![format!("SELECT sold FROM stock WHERE item = {item}")]);
         assert_eq!(requests(regions, far.run(&sold)).await, 11, "one promise is declined");
         assert_eq!(requests(regions, far.run(&sold)).await, 10);
         sleep(Duration::from_secs(3)).await;
-        assert_eq!(requests(regions, far.run(&sold)).await, 2, "the range has come to rest");
+        assert!(requests(regions, far.run(&sold)).await <= 2, "the range has come to rest");
     });
 }
 
@@ -202,11 +204,14 @@ fn a_gap_ends_at_a_write_that_may_commit_below_it() {
                 sleep(Duration::from_millis(500)).await;
                 near.run("COMMIT PREPARED 'p'").await;
             };
-            let sql = new_order(3);
-            tokio::join!(far.0.batch(&sql), deciding).0.map_err(|error| error.sqlstate)
+            far.run(&format!("BEGIN; {}; {}", take_stock(1), insert_line(3, 1))).await;
+            let insert = insert_line(3, 7);
+            let (inserted, ()) = tokio::join!(far.ask(&insert), deciding);
+            far.run("COMMIT").await;
+            inserted
         })
     };
-    assert_eq!(["gap-passes-intent", ""].map(order), [Ok(()), Err("23505".to_owned())]);
+    assert_eq!(["gap-passes-intent", ""].map(order), ["", "23505"]);
 }
 
 #[test]

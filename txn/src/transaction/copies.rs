@@ -33,8 +33,9 @@ impl Transaction {
 
     /// The terms of a promise that reaches `at`. At the node's newest S, it also serves the transactions that have begun since.
     fn promise_for(&self, at: TxnId) -> TxnMeta {
-        let newest = self.client.oracle().latest().map_or(at, |latest| latest.reading.read_id);
-        TxnMeta { read_id: at.max(newest), ..self.meta() }
+        // That S may lie above a commit ID that this transaction has drawn already, and would push it.
+        let latest = self.client.oracle().latest().filter(|_| self.drawn.is_none());
+        TxnMeta { read_id: latest.map_or(at, |latest| at.max(latest.reading.read_id)), ..self.meta() }
     }
 
     /// Reads at S from the own replica; `None` if the leader has to answer. Adds the time that a promise took to `waited`.
