@@ -230,6 +230,18 @@ fn a_gap_ends_at_a_row_and_is_no_conflict_beside_its_keys() {
 }
 
 #[test]
+fn a_gap_over_deleted_rows_ends_before_the_next_row() {
+    shop("", async |regions, mut near, mut far| {
+        near.run("INSERT INTO line SELECT 3, number, 1 FROM generate_series(80, 250) number").await;
+        near.run("DELETE FROM line WHERE ord = 3 AND number < 250").await;
+        let lines = Vec::from_iter((80..250).map(|number| insert_line(3, number))).join("; ");
+        let count = requests(regions, far.run(&format!("BEGIN; {}; {lines}", take_stock(1)))).await;
+        assert!(count < 10, "{count}");
+        assert_eq!(far.ask(&insert_line(3, 250)).await, "23505");
+    });
+}
+
+#[test]
 fn read_committed_waits_for_the_writer_of_a_key_behind_a_miss() {
     shop("", async |_, mut near, mut far| {
         let begin = "BEGIN ISOLATION LEVEL READ COMMITTED";

@@ -6,8 +6,8 @@
 //!   rate    a range that takes more than ten writes a second gives no promises, until it has been quiet for two seconds
 //!   pause   a commit that is sent back to its gateway stops promises for a moment, in which it returns with a new ID
 //! ```
-//! A push counts as a further write, so a slow writer that is pushed again and again ends the promises by the first rule. Three-phase
-//! commit, which a pushed commit falls back to, draws its ID after its votes and cannot be pushed.
+//! A push counts as a further write. A writer that outlasts its pauses does not starve: it falls back to three-phase commit, which
+//! draws its ID after its votes and cannot be pushed.
 
 use super::service::Participant;
 use crate::TxnId;
@@ -22,8 +22,10 @@ const WRITE_DEBT: Duration = Duration::from_millis(100);
 const TOLERATED: Duration = Duration::from_secs(1);
 /// The debt beyond which writes are not counted.
 const MOST_DEBT: Duration = Duration::from_secs(3);
-/// How long promises are declined after a push.
+/// How long promises are declined after a push, beyond the round trips of the commit's next try.
 const PAUSE: Duration = Duration::from_millis(50);
+/// Those round trips: the refusal and the next request, the oracle, a refresh, and one to spare.
+const RETRY_TRIPS: u32 = 4;
 
 /// The recent writes of a range. A write only counts itself; the debt is settled when a promise is asked for.
 #[derive(Clone, Copy, Debug, Default)]
@@ -42,9 +44,9 @@ impl WriteRate {
     }
 
     /// Notes that a commit is sent back for an ID that a promise of the whole range rules out.
-    pub fn pushed(&mut self, now: Instant) {
+    pub fn pushed(&mut self, now: Instant, round_trip: Duration) {
         self.wrote();
-        self.paused_until = Some(now + PAUSE);
+        self.paused_until = Some(now + PAUSE + RETRY_TRIPS * round_trip);
     }
 
     /// The time for which a leadership that began at `since` declines promises; zero if it gives one now.

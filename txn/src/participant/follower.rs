@@ -102,7 +102,7 @@ impl Participant {
             }
             // The promises for copies have usually risen since the refusal.
             if above <= state.whole.promised {
-                state.write_rate.pushed(now);
+                state.write_rate.pushed(now, self.seams.round_trip());
             }
         }
         reply
