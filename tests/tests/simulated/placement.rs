@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 /// The requests per second from which on a range is warm here: a tenth of the usual rate, which keeps the scenes cheap.
 const RATE: u64 = 2;
 const LIMIT: Duration = Duration::from_secs(120);
-const REST: Duration = Duration::from_secs(25);
+const REST: Duration = Duration::from_secs(12);
 
 /// A user range: its leader, its voters, the learners of its moves, and its copies.
 type Place = (i64, Vec<i64>, Vec<i64>, Vec<i64>);
@@ -90,10 +90,11 @@ async fn independent_rows_spread_over_all_nodes_and_over_a_new_one() {
     let rows = "CREATE TABLE t (a int PRIMARY KEY, b int); INSERT INTO t SELECT generate_series(0, 999), 0";
     let mut scene = Scene::new(4, rows).await;
     for at in 0..4 {
-        scene.client(at, 5, |row| format!("UPDATE t SET b = b + 1 WHERE a = {row}"));
+        let verb = |row: usize| if row.is_multiple_of(10) { "UPDATE t SET b = b + 1" } else { "SELECT b FROM t" };
+        scene.client(at, 8, move |row| format!("{} WHERE a = {row}", verb(row)));
     }
     let is_led_by = |nodes: usize| move |places: &[Place]| BTreeSet::from_iter(leaders(places)).len() >= nodes;
-    scene.expect("most nodes lead", Duration::from_secs(10), is_led_by(3)).await;
+    scene.expect("most nodes lead", Duration::ZERO, is_led_by(3)).await;
     scene.world.grow_to(scene.world.running(0).unwrap().0.enrol().await.unwrap()).await;
     scene.expect("the new node leads", REST, |places| leaders(places).contains(&5)).await;
     scene.end().await;
@@ -105,7 +106,7 @@ async fn rows_stay_with_their_index() {
     for at in 0..3 {
         scene.client(at, 6, |row| format!("INSERT INTO t VALUES ({row}, gen_random_uuid())"));
     }
-    sleep(Duration::from_secs(20)).await;
+    sleep(Duration::from_secs(25)).await;
     assert_eq!(scene.places().await.len(), 1);
     scene.end().await;
 }
@@ -125,11 +126,11 @@ async fn tenants_go_to_their_callers_and_follow_them() {
         }
         tables += &format!("INSERT INTO {table} SELECT generate_series(0, 2), 0;");
     }
-    let mut scene = Scene::new(6, &tables).await;
-    for homes in [[4, 5, 6], [3, 4, 2]] {
+    let mut scene = Scene::new(5, &tables).await;
+    for homes in [[4, 5, 3], [5, 1, 2]] {
         for (tenant, home) in homes.into_iter().enumerate() {
             let change = move |table| format!("UPDATE {table} SET n = n + 1 WHERE tenant = {tenant}");
-            scene.client(home - 1, 3, move |_| format!("{}; {}", change("stock"), change("sold")));
+            scene.client(home - 1, 2, move |_| format!("{}; {}", change("stock"), change("sold")));
         }
         let homes = BTreeSet::from(homes.map(|home| home as i64));
         let is_home = |places: &[Place]| places.len() == 3 && BTreeSet::from_iter(leaders(places)) == homes;
@@ -149,7 +150,7 @@ async fn copies_come_outlast_their_planner_and_go() {
     (0..5).for_each(|at| scene.client(at, 3, read));
     scene.client(1, 4, |_| "UPDATE sale SET b = b + 1".to_owned());
     let is_copied = |places: &[Place]| places.len() == 2 && places[0].3.len() == 2 && places[1].3.is_empty();
-    let before = scene.expect("item has its own range, and copies", Duration::from_secs(10), is_copied).await;
+    let before = scene.expect("item has its own range, and copies", Duration::ZERO, is_copied).await;
 
     let directory = "SELECT lease_holder, replicas FROM quorate.ranges WHERE range_id = 1";
     let (planner, voters): (i64, Vec<i64>) = scene.db().query_one(directory, ()).await.unwrap();
@@ -160,6 +161,7 @@ async fn copies_come_outlast_their_planner_and_go() {
     };
     let unchanged = members();
     scene.world.running(planner as usize - 1).unwrap().0.hand_over(1, heir as u64).await;
+    // An unused copy would be gone in this time, so the leader counts the reads that it no longer serves.
     sleep(Duration::from_secs(35)).await;
     assert_eq!(scene.db().query_one::<(i64, Vec<i64>)>(directory, ()).await.unwrap().0, heir);
     assert_eq!((members(), &scene.places().await[0].3), (unchanged, &before[0].3), "the copies were made anew");
@@ -177,6 +179,7 @@ fn copies_that_are_taken_for_moves_are_noticed() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn nothing_is_violated_while_ranges_are_placed_by_load() {
     let kinds = [&Kind::ALL[..], &[Kind::Load]].concat();
     let mut plans = (0..100).map(|seed| Plan::of(seed, "bank", 5, 100, &kinds));

@@ -7,7 +7,8 @@ use super::{Kind, load, nodes};
 use maud::{Markup, html};
 use quorate_sort::IndirectSort;
 
-pub(super) const PLACES: &str = "SELECT range_id, lease_holder, replicas, learners, lagging FROM quorate.ranges";
+pub(super) const PLACES: &str =
+    "SELECT range_id, lease_holder, replicas, learners, copies, lagging FROM quorate.ranges";
 const RANGES: &str = "SELECT * FROM quorate.ranges";
 /// Columns of the grid; with more ranges, each stands for several.
 const GRID: usize = 120;
@@ -29,7 +30,8 @@ type Member = (i64, bool);
 
 impl Part {
     fn of(range: Row<'_>, (node, is_live): Member) -> Part {
-        match (range.ints("replicas").contains(&node), range.ints("learners").contains(&node)) {
+        let is_in = |column| range.ints(column).contains(&node);
+        match (is_in("replicas"), is_in("learners") || is_in("copies")) {
             (false, false) => Part::Absent,
             _ if !is_live => Part::Down,
             (true, _) if range.int("lease_holder") == node => Part::Leader,

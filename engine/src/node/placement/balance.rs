@@ -2,8 +2,8 @@
 //!
 //! ```text
 //!   a range has a home                            a replica goes there, and the leader follows
-//!   a node is an eighth off the even level        a leader goes to a lighter voter, or a replica to a lighter node
-//!   a node stays above it, and no move helps      its largest range is divided
+//!   a node is off the even level (`strain.rs`)    a leader goes to a lighter voter, or a replica to a lighter node
+//!   it is above the level, and no move helps      its largest range is divided
 //! ```
 //! A node's load is the cost of the ranges that it leads and follows, of the oracle, and of its own sessions' requests. It counts
 //! the moves that are under way as done. Each move is a [`Goal`], which `replicas.rs` and `leaders.rs` reach step by step.
@@ -11,19 +11,18 @@
 //! Invariant: no move here raises the overlap of failure domains. It brings a range to its home, or else keeps it there and lowers
 //! the sum of the squared loads. The balance of bytes ranks below these, and leaves warm ranges alone. So moves end.
 
-use super::heat::{Heat, Heats};
+use super::heat::Heat;
 use super::space::Space;
-use super::survey::{Fitness, Goal, LedRange, NodeState, Survey, Swap, voters_among};
+use super::strain::{Strains, TOLERANCE};
+use super::survey::{Goal, LedRange, Survey, Swap};
 use super::traffic::{LoadReports, RangeLoad};
-use super::waits::Waits;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeId, ReplicaRole};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-/// The cost of a request at its leader. The unit is about ten microseconds of CPU time.
+/// The cost of a request at its leader. Only the ratios of these costs matter.
 const REQUEST: u64 = 4;
 /// The cost of a request at its gateway, with its share of the statement.
 const GATEWAY: u64 = 8;
@@ -36,92 +35,46 @@ const ORACLE: (u64, u64) = (6, 1);
 
 /// Loads are balanced once the warm ranges together have this many times the rate of one.
 const WORTHWHILE: u64 = 5;
-/// The fraction (1/n) of the level by which a node may differ from it.
-const TOLERANCE: u64 = 8;
 /// The fraction (1/n) of the level by which a move must lower the greater of two loads, since rates vary.
 const MARGIN: u64 = 16;
 /// A range is divided into pieces of this fraction (1/n) of the level, and into so many at most.
 const PIECES: (u64, u64) = (6, 32);
-/// The wait after a move, before it is doubled.
-const WAIT: Duration = Duration::from_secs(5);
-/// A goal is given up after this time without a learner that catches up.
-const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The moves for load that are under way, and those that were made.
-#[derive(Debug, Default)]
-pub(super) struct Goals {
-    /// Each with its deadline.
-    pending: BTreeMap<RangeId, (Goal, Instant)>,
-    made: Waits<RangeId>,
-}
-
-impl Goals {
-    pub(super) fn of(&self, range: RangeId) -> Goal {
-        self.pending.get(&range).map(|(goal, _)| *goal).unwrap_or_default()
-    }
-
-    /// Drops the goals that are reached, and those that cannot be.
-    pub(super) fn review(&mut self, survey: &Survey, now: Instant) {
-        for range in &survey.ranges {
-            let Some((goal, deadline)) = self.pending.get_mut(&range.descriptor.id) else { continue };
-            let (voters, is_joint) = (range.nodes_with(ReplicaRole::Voter), range.descriptor.is_joint());
-            let is_whole = !is_joint && voters.len() <= voters_among(survey.copies());
-            goal.swap.take_if(|swap| is_whole && voters.contains(&swap.to));
-            let to = goal.swap.map(|swap| swap.to).or(goal.leader.filter(|leader| *leader != range.leader));
-            match to.filter(|to| is_fit(survey, *to) && !survey.stalled.contains(&(range.descriptor.id, *to))) {
-                None => *deadline = now,
-                Some(to) if range.nodes_with(ReplicaRole::Learner).contains(&to) => *deadline = now + PATIENCE,
-                Some(_) => {}
-            }
+/// Gives new goals to free items, once in each window. Returns the ranges to divide, each with its number of pieces.
+pub(super) fn choose(
+    survey: &Survey,
+    reports: &LoadReports,
+    items: &mut [Item],
+    strains: &mut Strains,
+    now: Instant,
+) -> BTreeMap<RangeId, u32> {
+    let mut scales = Scales::new(survey, reports, items);
+    for item in items.iter_mut().filter(|item| item.is_free) {
+        if let Some(goal) = item.heat.current_home(now).and_then(|home| scales.homeward(item, home)) {
+            scales.adopt(item, goal);
         }
-        self.pending.retain(|_, (_, deadline)| now < *deadline);
-        self.made.forgive(now);
     }
-
-    /// Sets new goals. Returns the ranges to divide, each with its number of pieces. The survey must be complete.
-    pub(super) fn choose<'a>(
-        &mut self,
-        survey: &'a Survey,
-        heats: &'a Heats,
-        reports: &LoadReports,
-        now: Instant,
-    ) -> BTreeMap<RangeId, u32> {
-        let item = |(range, heat): (&'a LedRange, &'a Heat)| {
-            let id = range.id();
-            let is_free = heat.is_current(now) && !self.pending.contains_key(&id) && self.made.is_over(&id, WAIT, now);
-            Item { range, heat, goal: self.of(id), is_free: is_free && !range.descriptor.is_joint() }
-        };
-        let mut items: Vec<Item> =
-            survey.ranges.iter().filter_map(|range| Some((range, heats.0.get(&range.id())?))).map(item).collect();
-        let mut scales = Scales::new(survey, reports, &items);
-        for item in items.iter_mut().filter(|item| item.is_free) {
-            if let Some(goal) = item.heat.current_home(now).and_then(|home| scales.homeward(item, home)) {
-                scales.adopt(item, goal);
-            }
-        }
-        let rate: u64 = items.iter().filter(|item| item.heat.is_warm()).map(|item| item.heat.load.rate()).sum();
-        let divisions = if rate >= WORTHWHILE * survey.warm { scales.even_out(&mut items) } else { BTreeMap::new() };
-        for item in items.iter().filter(|item| item.goal != Goal::default()) {
-            self.pending.entry(item.range.id()).or_insert_with(|| {
-                self.made.note_move(item.range.id(), now);
-                (item.goal, now + PATIENCE)
-            });
-        }
-        divisions
+    let rate: u64 = items.iter().filter(|item| item.heat.is_warm()).map(|item| item.heat.load.rate()).sum();
+    if rate < WORTHWHILE * survey.warm {
+        *strains = Strains::default();
+        return BTreeMap::new();
     }
-}
-
-fn is_fit(survey: &Survey, node: NodeId) -> bool {
-    survey.state(node) == NodeState::Live && survey.fitness(node) == Fitness::Fit
+    strains.add_window(&scales.loads, scales.find_level(items), now);
+    let count_free = |items: &[Item]| items.iter().filter(|item| item.is_free).count();
+    let (free, divisions) = (count_free(items), scales.even_out(items, strains));
+    if count_free(items) < free {
+        strains.note_move(now);
+    }
+    divisions
 }
 
 /// A range that is used.
-struct Item<'a> {
-    range: &'a LedRange,
-    heat: &'a Heat,
-    goal: Goal,
+pub(super) struct Item<'a> {
+    pub(super) range: &'a LedRange,
+    pub(super) heat: &'a Heat,
+    pub(super) goal: Goal,
     /// Whether it may be given a goal in this round.
-    is_free: bool,
+    pub(super) is_free: bool,
 }
 
 impl Item<'_> {
@@ -159,21 +112,23 @@ struct Scales<'a> {
     /// The nodes that may take load, lightest first.
     open: BTreeSet<(u64, NodeId)>,
     space: Space,
-    /// The load of each node if the loads were even.
-    level: u64,
 }
 
 impl<'a> Scales<'a> {
     fn new(survey: &'a Survey, reports: &LoadReports, items: &[Item]) -> Scales<'a> {
         let mut loads: BTreeMap<NodeId, u64> = survey.nodes.keys().map(|node| (*node, 0)).collect();
+        let mut space = Space::of(survey);
         for item in items {
+            if let Some(swap) = item.goal.swap.filter(|swap| item.range.descriptor.replica_on(swap.to).is_none()) {
+                space.add(swap.to, item.range.bytes);
+            }
             let callers = item.heat.load.callers.iter().filter(|_| item.range.id() != ORACLE_RANGE);
             let sent = callers.map(|(node, rate)| (*node, GATEWAY * u64::from(*rate)));
             sent.chain(item.shares(item.goal)).for_each(|(node, cost)| *loads.entry(node).or_default() += cost);
         }
-        let is_open = |node: NodeId| is_fit(survey, node) && reports.has_room(node);
+        let is_open = |node: NodeId| survey.is_fit(node) && reports.has_room(node);
         let open = loads.iter().filter(|(node, _)| is_open(**node)).map(|(node, load)| (*load, *node)).collect();
-        Scales { survey, loads, open, space: Space::of(survey), level: 0 }
+        Scales { survey, loads, open, space }
     }
 
     fn load(&self, node: NodeId) -> u64 {
@@ -236,7 +191,7 @@ impl<'a> Scales<'a> {
     /// The goal that brings a range to its home.
     fn homeward(&self, item: &Item, home: NodeId) -> Option<Goal> {
         let (range, voters) = (item.range, item.range.voters());
-        if home == range.leader || !is_fit(self.survey, home) || !self.is_as_preferred(home, range.leader) {
+        if home == range.leader || !self.survey.is_fit(home) || !self.is_as_preferred(home, range.leader) {
             return None;
         }
         let leader = self.may_lead(range, home).then_some(home);
@@ -257,7 +212,7 @@ impl<'a> Scales<'a> {
             let movable = item.shares(item.goal).into_iter().filter(|(node, _)| item.can_leave(*node));
             movable.for_each(|(node, cost)| *fixed.entry(node).or_default() -= cost);
         }
-        fixed.retain(|node, _| is_fit(self.survey, *node));
+        fixed.retain(|node, _| self.survey.is_fit(*node));
         let mut sum: u64 = fixed.keys().map(|node| self.load(*node)).sum();
         let mut fixed = Vec::from_iter(fixed.into_values());
         fixed.sort_unstable();
@@ -268,22 +223,12 @@ impl<'a> Scales<'a> {
         sum.checked_div(fixed.len() as u64).unwrap_or_default()
     }
 
-    fn is_heavy(&self, node: NodeId) -> bool {
-        self.load(node) > self.level + self.level / TOLERANCE
-    }
-
-    fn is_light(&self, load: u64) -> bool {
-        load < self.level - self.level / TOLERANCE
-    }
-
     /// Gives goals to the ranges of the nodes above the level. Returns the ranges to divide.
-    fn even_out(&mut self, items: &mut [Item]) -> BTreeMap<RangeId, u32> {
-        self.level = self.find_level(items);
+    fn even_out(&mut self, items: &mut [Item], strains: &Strains) -> BTreeMap<RangeId, u32> {
         let mut held: BTreeMap<NodeId, Vec<(Reverse<u64>, usize)>> = BTreeMap::new();
         for (at, item) in items.iter().enumerate() {
-            for (node, cost) in
-                item.shares(item.goal).into_iter().filter(|(node, cost)| *cost > 0 && item.can_leave(*node))
-            {
+            let shares = item.shares(item.goal).into_iter();
+            for (node, cost) in shares.filter(|(node, cost)| *cost > 0 && item.can_leave(*node)) {
                 held.entry(node).or_default().push((Reverse(cost), at));
             }
         }
@@ -291,59 +236,70 @@ impl<'a> Scales<'a> {
         held.indirect_sort_by_key(|(node, _)| Reverse(self.load(*node)));
         for (node, mut shares) in held {
             shares.indirect_sort();
+            let places = Vec::from_iter(shares.into_iter().map(|(_, at)| at));
             // A range that no node could carry is divided first, so that it need not be measured again after a move.
-            for (_, at) in &shares {
-                let item = &mut items[*at];
-                if let Some(pieces) = self.pieces(item, node).filter(|_| item.costs().0 > self.level) {
-                    divisions.insert(item.range.id(), pieces);
-                    item.is_free = false;
-                }
-            }
-            for (_, at) in &shares {
-                if let Some(goal) = self.relief(&items[*at], node) {
+            divisions.extend(self.divide(node, items, &places, strains.level(), strains));
+            for at in &places {
+                if let Some(goal) = self.relief(&items[*at], node, strains) {
                     self.adopt(&mut items[*at], goal);
                 }
             }
             // A range that has to wait may yet make the difference.
-            let stays = |item: &&Item| item.shares(item.goal).iter().any(|(holder, _)| *holder == node);
-            let staying = || shares.iter().map(|(_, at)| &items[*at]).filter(stays);
-            let is_stuck = staying().all(|item| item.is_free);
-            let mut coarse = staying().filter(|item| is_stuck || item.costs().0 > self.level / 2);
-            if let Some((range, pieces)) = coarse.find_map(|item| Some((item.range.id(), self.pieces(item, node)?))) {
-                divisions.insert(range, pieces);
-            }
+            let has_left = |item: &Item| item.goal.leader.unwrap_or(item.range.leader) != node;
+            let is_stuck = places.iter().all(|at| items[*at].is_free || has_left(&items[*at]));
+            let least = strains.level() / if is_stuck { TOLERANCE } else { 2 };
+            divisions.extend(self.divide(node, items, &places, least, strains));
         }
         divisions
     }
 
-    /// The number of pieces into which a range should be divided, so that its leader `node` can shed some.
-    fn pieces(&self, item: &Item, node: NodeId) -> Option<u32> {
-        let (range, cost) = (item.range, item.costs().0);
-        let is_wanted = range.leader == node && self.is_heavy(node) && cost > self.level / TOLERANCE;
-        let is_possible =
-            item.is_free && item.heat.load.is_divisible == Some(true) && !self.survey.copied.contains(&range.id());
-        let mut lighter = self.open.iter().take_while(|(load, _)| *load < self.level);
-        if !(is_wanted && is_possible && lighter.any(|(_, other)| self.may_lead(range, *other))) {
+    /// Chooses the first of the items at `places` that costs `node` more than `least`, and that it could shed in pieces.
+    fn divide(
+        &self,
+        node: NodeId,
+        items: &mut [Item],
+        places: &[usize],
+        least: u64,
+        strains: &Strains,
+    ) -> Option<(RangeId, u32)> {
+        if !strains.is_heavy(node, self.load(node)) {
             return None;
         }
-        let pieces = (cost * PIECES.0).div_ceil(self.level.max(1)).clamp(2, PIECES.1);
-        Some(pieces.min(item.heat.load.rate() / self.survey.warm) as u32).filter(|pieces| *pieces > 1)
+        let mut large = places.iter().filter(|at| items[**at].range.leader == node && items[**at].costs().0 > least);
+        let (at, pieces) = large.find_map(|at| Some((*at, self.pieces(&items[*at], strains.level())?)))?;
+        items[at].is_free = false;
+        Some((items[at].range.id(), pieces))
+    }
+
+    /// The number of pieces into which a range can be divided, if a node below the level could lead some.
+    fn pieces(&self, item: &Item, level: u64) -> Option<u32> {
+        let (range, load) = (item.range, &item.heat.load);
+        let stays_whole = item.heat.home().is_some() || self.survey.copied.contains(&range.id());
+        let is_divisible = item.is_free && load.is_divisible == Some(true) && !stays_whole;
+        let may_vote = |node| range.descriptor.replica_on(node).is_none_or(|it| it.role != ReplicaRole::Learner);
+        let mut lighter = self.open.iter().take_while(|(load, _)| *load < level);
+        if !is_divisible || !lighter.any(|(_, node)| may_vote(*node) && self.may_lead(range, *node)) {
+            return None;
+        }
+        let pieces = (item.costs().0 * PIECES.0).div_ceil(level.max(1)).clamp(2, PIECES.1);
+        Some(pieces.min(load.rate() / self.survey.warm) as u32).filter(|pieces| *pieces > 1)
     }
 
     /// The best move that takes a range's cost, or some of it, off `node`.
-    fn relief(&self, item: &Item, node: NodeId) -> Option<Goal> {
-        let (range, load) = (item.range, self.load(node));
-        if !item.is_free || load <= self.level {
+    fn relief(&self, item: &Item, node: NodeId, strains: &Strains) -> Option<Goal> {
+        let (range, load, level) = (item.range, self.load(node), strains.level());
+        if !item.is_free || load <= level {
             return None;
         }
-        let is_heavy = self.is_heavy(node);
+        let (is_heavy, leads) = (strains.is_heavy(node, load), node == range.leader);
+        let bound = if is_heavy { load } else { level - level / MARGIN };
         let takers = || {
-            let lighter =
-                self.open.iter().take_while(move |(other, _)| *other < load && (is_heavy || self.is_light(*other)));
-            lighter.map(|(_, other)| *other).filter(move |other| node != range.leader || self.may_lead(range, *other))
+            let lighter = self.open.iter().take_while(move |(load, _)| *load < bound);
+            let takers = lighter.filter(move |(load, to)| is_heavy || strains.is_light(*to, *load)).map(|(_, to)| *to);
+            takers.filter(move |to| !leads || self.may_lead(range, *to))
         };
         takers().next()?;
-        let (voters, leads) = (range.voters(), node == range.leader);
+        let voters = range.voters();
         let transfer = takers().find(|to| leads && voters.contains(to)).map(|to| Goal { swap: None, leader: Some(to) });
         let givers = voters.iter().copied().filter(|from| (leads || *from == node) && item.can_leave(*from));
         let swaps = givers.filter_map(|from| {
@@ -352,18 +308,19 @@ impl<'a> Scales<'a> {
         });
         // A transfer copies nothing, so it counts double. Among equal swaps, that of a follower needs one transfer less.
         let rank = |goal: Goal| {
-            let gain = self.gain(item, goal, node)? * if goal.swap.is_none() { 2 } else { 1 };
+            let gain =
+                self.gain(item, goal, load.saturating_sub(level / MARGIN))? * if goal.swap.is_none() { 2 } else { 1 };
             Some(((gain, goal.swap.is_none_or(|swap| swap.from != range.leader)), goal))
         };
         swaps.chain(transfer).filter_map(rank).max_by_key(|(rank, _)| *rank).map(|(_, goal)| goal)
     }
 
-    /// By how much a goal lowers the sum of the squared loads; `None` unless the nodes that gain stay clearly below `source`.
-    fn gain(&self, item: &Item, goal: Goal, source: NodeId) -> Option<u128> {
+    /// By how much a goal lowers the sum of the squared loads; `None` unless the nodes that gain stay within `most`.
+    fn gain(&self, item: &Item, goal: Goal, most: u64) -> Option<u128> {
         let after = self.after(item, goal);
         let peak = after.iter().filter(|(node, load)| **load > self.load(**node)).map(|(_, load)| *load).max()?;
         let before: u128 = after.keys().map(|node| u128::from(self.load(*node)).pow(2)).sum();
         let gain = before.checked_sub(after.values().map(|load| u128::from(*load).pow(2)).sum())?;
-        (gain > 0 && peak + self.level / MARGIN <= self.load(source)).then_some(gain)
+        (gain > 0 && peak <= most).then_some(gain)
     }
 }

@@ -1,7 +1,7 @@
 //! One round of the planner, from a survey to orders, and all that it remembers between rounds (pure).
 
-use super::balance::Goals;
 use super::copies::Copies;
+use super::goals::Goals;
 use super::heat::Heats;
 use super::nearness::Moves;
 use super::space::Space;

@@ -21,6 +21,8 @@
 //! | `leaders.rs` | places leaders (pure) |
 //! | `heat.rs` | the load and the main caller of each range, across moves and splits (pure) |
 //! | `balance.rs` | chooses moves and divisions for load (pure) |
+//! | `strain.rs` | when loads differ enough for them (pure) |
+//! | `goals.rs` | those moves while they are under way (pure) |
 //! | `space.rs` | the bytes that those moves may gather on a node (pure) |
 //! | `copies.rs` | learners that stay as copies of much-read ranges (pure) |
 //! | `waits.rs` | doubles the wait after each move |
@@ -42,6 +44,7 @@ mod balance;
 mod copies;
 mod cuts;
 mod dividing;
+mod goals;
 mod heat;
 mod leaders;
 mod load;
@@ -55,6 +58,7 @@ pub(super) mod preference;
 mod replicas;
 mod sizes;
 mod space;
+mod strain;
 mod survey;
 mod takeover;
 #[cfg(test)]

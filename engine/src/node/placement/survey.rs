@@ -202,6 +202,11 @@ impl Survey {
         self.unfit.get(&node).copied().unwrap_or_default()
     }
 
+    /// Whether a node may be given load.
+    pub(super) fn is_fit(&self, node: NodeId) -> bool {
+        self.state(node) == NodeState::Live && self.fitness(node) == Fitness::Fit
+    }
+
     /// Those of `nodes` that are live.
     pub(super) fn live(&self, nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
         nodes.into_iter().filter(|node| self.state(*node) == NodeState::Live).collect()

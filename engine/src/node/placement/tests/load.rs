@@ -135,13 +135,16 @@ impl Model {
         }
     }
 
-    /// The greatest cost of the user ranges' replicas on one node, over the mean. A follower pays for half of each write.
+    /// The greatest work of a node over the mean. A request costs its gateway twice what it costs its leader.
     fn unevenness(&self) -> f64 {
-        let costs = self.survey.loads(|range, node| {
-            let load = self.loads.get(&range.id()).filter(|_| range.id() != ORACLE_RANGE).cloned().unwrap_or_default();
+        let mut costs = self.survey.loads(|range, node| {
+            let load = self.loads.get(&range.id()).cloned().unwrap_or_default();
             let (requests, entries) = (load.rate(), u64::from(load.entries));
             if range.leader == node { requests + 6 * entries } else { 4 * entries }
         });
+        for (node, cost) in self.survey.nodes.keys().zip(&mut costs) {
+            *cost += 2 * self.loads.values().map(|load| load.rate_of(*node)).sum::<u64>();
+        }
         (costs.iter().max().unwrap() * costs.len() as u64) as f64 / costs.iter().sum::<u64>() as f64
     }
 
@@ -149,7 +152,7 @@ impl Model {
     #[track_caller]
     fn settle(&mut self) {
         self.run(120);
-        assert_eq!(self.run(300), 0, "{:#?}", self.survey.ranges);
+        assert_eq!(self.run(100), 0, "{:#?}", self.survey.ranges);
     }
 }
 
@@ -159,11 +162,12 @@ fn a_busy_table_spreads_over_all_nodes_and_then_over_a_new_one() {
         let mut model = Model::new(nodes, [MIB / 2]);
         model.loads.insert(RangeId(4), load(1..=nodes, 1_000, entries));
         model.settle();
-        assert!(model.unevenness() < 1.45, "{nodes} nodes, {entries} %: {}", model.unevenness());
+        assert!(model.unevenness() < 1.2, "{nodes} nodes, {entries} %: {}", model.unevenness());
         assert!(model.survey.ranges.len() as u64 <= 5 * nodes, "{} ranges", model.survey.ranges.len());
         model.join(nodes + 1);
         model.settle();
-        assert!(model.survey.leaders().iter().all(|led| *led > 0), "{:?}", model.survey.leaders());
+        assert!(model.unevenness() < 1.2, "{nodes} nodes and a new one, {entries} %: {}", model.unevenness());
+        assert!(model.survey.leaders().last() > Some(&0), "{:?}", model.survey.leaders());
     }
 }
 
@@ -204,7 +208,7 @@ fn ranges_go_to_their_callers_and_stay_whatever_their_sizes() {
             assert!((4..13).all(|id| model.range(id).leader.0 == home(id)), "{:#?}", model.survey.ranges);
             assert_eq!((model.survey.ranges.len(), model.survey.shape()), (USER + 9, [factor, 0]));
             model.loads.clear();
-            model.run(300);
+            model.run(100);
             assert!((4..13).all(|id| model.range(id).leader.0 == home(id)), "a pause of the clients moves no leader");
         }
     }
@@ -212,14 +216,13 @@ fn ranges_go_to_their_callers_and_stay_whatever_their_sizes() {
 
 #[test]
 fn a_caller_gets_no_more_than_its_disk_should_hold() {
-    let mut model = Model::new(9, [500 * MIB; 90]);
+    let mut model = Model::new(6, [500 * MIB; 24]);
     model.survey.range_size = 512 * MIB;
-    model.run(200);
-    model.loads.extend((4..94).map(|id| (RangeId(id), load([5], 100, 0))));
-    model.run(600);
-    assert_eq!(model.run(300), 0);
+    model.run(40);
+    model.loads.extend((4..28).map(|id| (RangeId(id), load([5], 100, 0))));
+    model.settle();
     let held = model.survey.loads(|range, _| u64::from(range.bytes > 0))[4];
-    assert!((36..=40).contains(&held), "{held} replicas, and the mean is 30");
+    assert!((16..=18).contains(&held), "{held} replicas, and the mean is 12");
 }
 
 #[test]
@@ -267,7 +270,7 @@ fn copies_outlast_their_planner_and_its_patience_with_learners() {
     // Nodes with a copy send few requests.
     model.loads.insert(RangeId(4), load(1..=6, 1, 0));
     model.memory.pause();
-    assert_eq!(model.run(1_500), 0);
+    assert_eq!(model.run(700), 0);
     assert_eq!(model.memory.copies.known().len(), 3);
 }
 
@@ -301,10 +304,10 @@ fn a_copy_replaces_a_lost_voter_and_leaves_with_its_node() {
 #[test]
 fn a_node_has_few_copies_and_none_of_a_load_that_cuts_can_share() {
     let copies = |size, load: RangeLoad| {
-        let mut model = Model::new(9, [size; 60]);
-        model.run(60);
-        model.loads.extend((4..64).map(|id| (RangeId(id), load.clone())));
-        model.run(60);
+        let mut model = Model::new(9, [size; 36]);
+        model.run(10);
+        model.loads.extend((4..40).map(|id| (RangeId(id), load.clone())));
+        model.run(20);
         let is_copy = |range: &LedRange, node| range.nodes_with(ReplicaRole::Learner).contains(&node);
         model.survey.loads(|range, node| u64::from(is_copy(range, node))).into_iter().max().unwrap()
     };

@@ -1,0 +1,75 @@
+//! Keeps the moves for load that are under way, and makes a range wait after each (pure). `balance.rs` chooses them.
+
+use super::balance::{Item, choose};
+use super::heat::{Heat, Heats};
+use super::strain::Strains;
+use super::survey::{Goal, LedRange, Survey, voters_among};
+use super::traffic::LoadReports;
+use super::waits::Waits;
+use quorate_net::runtime::Instant;
+use quorate_storage::{RangeId, ReplicaRole};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The wait after a move, before it is doubled.
+const WAIT: Duration = Duration::from_secs(5);
+/// A goal is given up after this time without a learner that catches up.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The moves for load that are under way, and those that were made.
+#[derive(Debug, Default)]
+pub(super) struct Goals {
+    /// Each with its deadline.
+    pending: BTreeMap<RangeId, (Goal, Instant)>,
+    made: Waits<RangeId>,
+    strains: Strains,
+}
+
+impl Goals {
+    pub(super) fn of(&self, range: RangeId) -> Goal {
+        self.pending.get(&range).map(|(goal, _)| *goal).unwrap_or_default()
+    }
+
+    /// Drops the goals that are reached, and those that cannot be.
+    pub(super) fn review(&mut self, survey: &Survey, now: Instant) {
+        for range in &survey.ranges {
+            let Some((goal, deadline)) = self.pending.get_mut(&range.descriptor.id) else { continue };
+            let (voters, is_joint) = (range.nodes_with(ReplicaRole::Voter), range.descriptor.is_joint());
+            let is_whole = !is_joint && voters.len() <= voters_among(survey.copies());
+            goal.swap.take_if(|swap| is_whole && voters.contains(&swap.to));
+            let to = goal.swap.map(|swap| swap.to).or(goal.leader.filter(|leader| *leader != range.leader));
+            match to.filter(|to| survey.is_fit(*to) && !survey.stalled.contains(&(range.descriptor.id, *to))) {
+                None => *deadline = now,
+                Some(to) if range.nodes_with(ReplicaRole::Learner).contains(&to) => *deadline = now + PATIENCE,
+                Some(_) => {}
+            }
+        }
+        self.pending.retain(|_, (_, deadline)| now < *deadline);
+        self.made.forgive(now);
+    }
+
+    /// Sets new goals. Returns the ranges to divide, each with its number of pieces. The survey must be complete.
+    pub(super) fn choose<'a>(
+        &mut self,
+        survey: &'a Survey,
+        heats: &'a Heats,
+        reports: &LoadReports,
+        now: Instant,
+    ) -> BTreeMap<RangeId, u32> {
+        let item = |(range, heat): (&'a LedRange, &'a Heat)| {
+            let is_ready = !self.pending.contains_key(&range.id()) && self.made.is_over(&range.id(), WAIT, now);
+            let is_free = is_ready && heat.is_current(now) && !range.descriptor.is_joint();
+            Item { range, heat, goal: self.of(range.id()), is_free }
+        };
+        let used = survey.ranges.iter().filter_map(|range| Some((range, heats.0.get(&range.id())?)));
+        let mut items = Vec::from_iter(used.map(item));
+        let divisions = choose(survey, reports, &mut items, &mut self.strains, now);
+        for item in items.iter().filter(|item| item.goal != Goal::default()) {
+            self.pending.entry(item.range.id()).or_insert_with(|| {
+                self.made.note_move(item.range.id(), now);
+                (item.goal, now + PATIENCE)
+            });
+        }
+        divisions
+    }
+}
