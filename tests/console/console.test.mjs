@@ -120,6 +120,7 @@ test("a plan shows rows only if its tables have statistics", async () => {
     await read(root, "plan");
     await root.getByLabel("Statement").fill("SELECT * FROM pair a, pair b WHERE a.n < b.n");
     await root.getByRole("button", { name: "Explain" }).click();
+    await root.locator(".operator").first().waitFor();
     return root.locator("section.card").innerText();
   };
   assert.match(await explain(), /^[^≈]*No statistics for pair/);

@@ -1,8 +1,8 @@
 //! The load of the last half minute: each node's beside that of the others, and the ranges that get most of it.
 
 use super::chart::Unit;
-use super::parts::{amount, bar, card, table};
-use super::query::{Page, Query, Row};
+use super::parts::{amount, bar, card, first_key, table};
+use super::query::{Page, Row};
 use maud::{Markup, html};
 
 const BY_NODE: &str = "SELECT node_id, cpu_cores, cpu_cores / nullif(avg(cpu_cores) OVER (), 0) AS of_mean, statements,
@@ -13,17 +13,19 @@ LEFT JOIN (SELECT node_id, sum(reads)::float8 / 30 AS reads, sum(writes)::float8
     FROM quorate.heat WHERE time > now() - interval '30 seconds' GROUP BY node_id) AS led USING (node_id)
 ORDER BY node_id";
 
-const HOTTEST: &str = "SELECT range_id, tables, start_key, lease_holder, reads, writes, reads + writes AS requests
+const HOTTEST: &str = "SELECT range_id, tables, start_key, lease_holder, reads, writes,
+    (reads + writes) / sum(reads + writes) OVER () AS share
 FROM (SELECT range_id, string_agg(DISTINCT table_name, ', ') AS tables,
         sum(reads)::float8 / 30 AS reads, sum(writes)::float8 / 30 AS writes
     FROM quorate.heat WHERE time > now() - interval '30 seconds' GROUP BY range_id) AS heat
 JOIN quorate.ranges USING (range_id)
-ORDER BY requests DESC, range_id
+ORDER BY share DESC, range_id
 LIMIT 10";
 
 /// The card of each node's load.
 pub(super) async fn by_node(page: &mut Page<'_>) -> Markup {
     let nodes = page.query(BY_NODE, &[]).await;
+    let busiest = nodes.rows().filter_map(|row| row.number("cpu_cores")).fold(f64::MIN_POSITIVE, f64::max);
     let node = |row: Row<'_>| {
         html! {
             td { b { (row.text("node_id")) } }
@@ -32,7 +34,7 @@ pub(super) async fn by_node(page: &mut Page<'_>) -> Markup {
             (amount(row.number("writes"), Unit::Count))
             (amount(row.number("cpu_cores"), Unit::Count))
             td.n { @if let Some(factor) = row.number("of_mean") { (format!("{factor:.2} ×")) } }
-            (beside_greatest(&nodes, row, "cpu_cores"))
+            td { (bar(row.number("cpu_cores").unwrap_or_default() / busiest)) }
         }
     };
     let headings =
@@ -47,20 +49,14 @@ pub(super) async fn hottest_ranges(page: &mut Page<'_>) -> Markup {
         html! {
             td { b { "r" (row.text("range_id")) } }
             td.wide { span.text { (row.text("tables")) } }
-            td.wide { code.text { (row.text("start_key")) } }
+            (first_key(&row.text("start_key")))
             td { @if !row.value("lease_holder").is_null() { "node " (row.text("lease_holder")) } }
             (amount(row.number("reads"), Unit::Count))
             (amount(row.number("writes"), Unit::Count))
-            (beside_greatest(&ranges, row, "requests"))
+            td.n { (format!("{:.0} %", 100.0 * row.number("share").unwrap_or_default())) }
         }
     };
-    let headings = ["Range", "Busy tables", "First key", "Leader", ">Reads/s", ">Writes/s", ""];
+    let headings = ["Range", "Busy tables", "First key", "Leader", ">Reads/s", ">Writes/s", ">Share"];
     let if_empty = "No range has been busy in the last half minute. Leaders note one request in 64.";
     card("Hottest ranges", &ranges, if_empty, table(&headings, ranges.rows(), &range))
-}
-
-/// A cell with a bar, which is full for the greatest value of its column.
-fn beside_greatest(query: &Query, row: Row<'_>, column: &str) -> Markup {
-    let greatest = query.rows().filter_map(|row| row.number(column)).fold(f64::MIN_POSITIVE, f64::max);
-    html! { td { (bar(row.number(column).unwrap_or_default() / greatest)) } }
 }

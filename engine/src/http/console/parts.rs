@@ -61,6 +61,11 @@ pub(super) fn amount(value: Option<f64>, unit: Unit) -> Markup {
     html! { td.n.dim[value.is_none_or(|value| value == 0.0)] { (value.map_or_else(|| "–".to_owned(), |value| unit.show(value))) } }
 }
 
+/// A cell with the first key of a range. One that lies in no table comes as hexadecimal digits.
+pub(super) fn first_key(key: &str) -> Markup {
+    html! { td.wide { code.text { @if !key.starts_with('/') { "0x" } (key) } } }
+}
+
 /// An age in the largest unit that it has at least two of.
 pub(super) fn lapse(seconds: f64) -> String {
     let units = [(86_400.0, "days"), (3_600.0, "h"), (60.0, "min")];

@@ -1,7 +1,7 @@
 //! The page of ranges, and the grid of ranges by node.
 
 use super::chart::{Unit, grouped};
-use super::parts::{amount, card, link, table, tabs};
+use super::parts::{amount, card, first_key, link, table, tabs};
 use super::query::{Page, Query, Row};
 use super::{Kind, load, nodes};
 use maud::{Markup, html};
@@ -89,7 +89,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
         html! {
             td { b { "r" (row.text("range_id")) } }
             td.wide { @if tables.is_empty() { span.dim { (purpose(row.int("range_id"), &start)) } } @else { span.text { (tables) } } }
-            td.wide { code.text { @if start.starts_with('/') { (start) } @else { "0x" (start) } } }
+            (first_key(&start))
             @for member in &members { @let part = Part::of(row, *member).name(); td { i class={ "cell " (part) } title=(part) {} } }
             @if row.number("size_mb") == Some(0.0) { td.n.dim { "< 1 MiB" } } @else { (amount(row.number("size_mb").map(|mib| mib * 1_048_576.0), Unit::Bytes)) }
         }
