@@ -13,12 +13,13 @@ use tokio::task::{JoinError, JoinSet};
 pub struct Clients {
     tasks: JoinSet<Result<(), TargetError>>,
     committed: Arc<AtomicU64>,
-    /// The mean pause of a client before each transaction; `None` ends them.
+    /// The pause of a client before each transaction; `None` ends them.
     pause: watch::Sender<Option<Duration>>,
 }
 
 impl Clients {
-    /// Starts the clients of `setup`, each of which pauses for this long on average before a transaction.
+    /// Starts the clients of `setup`, each of which pauses for this long between its transactions. The pause is regular, so that
+    /// a few transactions give rates as steady as those of many.
     pub fn start(target: &Arc<dyn Target>, setup: Setup, pause: Duration) -> Clients {
         let mut clients =
             Clients { tasks: JoinSet::new(), committed: Arc::default(), pause: watch::Sender::new(Some(pause)) };
@@ -28,7 +29,8 @@ impl Clients {
                 (number % setup.nodes, Random::new(setup.seed << 32 | number as u64, Constants::load(setup.seed)));
             clients.tasks.spawn(async move {
                 let mut connection = target.connect(node).await?;
-                while goes_on(&mut pause, 2.0 * random.unit()).await {
+                let mut share = random.unit();
+                while goes_on(&mut pause, std::mem::replace(&mut share, 1.0)).await {
                     let has_committed = setup.transact(connection.as_mut(), node, &mut random).await?;
                     committed.fetch_add(has_committed.into(), Relaxed);
                 }
@@ -38,7 +40,7 @@ impl Clients {
         clients
     }
 
-    /// Changes the mean pause, and ends the pauses that have begun.
+    /// Changes the pause, and ends the pauses that have begun.
     pub fn set_pause(&self, pause: Duration) {
         self.pause.send_replace(Some(pause));
     }
@@ -76,12 +78,12 @@ impl Clients {
     }
 }
 
-/// Waits for `factor` times the mean pause, and returns whether another transaction follows.
-async fn goes_on(pause: &mut watch::Receiver<Option<Duration>>, factor: f64) -> bool {
-    let mean = *pause.borrow_and_update();
-    if let Some(mean) = mean.filter(|mean| !mean.is_zero()) {
+/// Waits for a `share` of the pause, and returns whether another transaction follows.
+async fn goes_on(pause: &mut watch::Receiver<Option<Duration>>, share: f64) -> bool {
+    let whole = *pause.borrow_and_update();
+    if let Some(whole) = whole.filter(|whole| !whole.is_zero()) {
         // Either end of the wait will do.
-        drop(tokio::time::timeout(mean.mul_f64(factor), pause.changed()).await);
+        drop(tokio::time::timeout(whole.mul_f64(share), pause.changed()).await);
     }
     pause.borrow().is_some()
 }

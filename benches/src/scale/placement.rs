@@ -6,14 +6,17 @@ use std::fmt;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const RANGES: &str = "SELECT range_id, lease_holder, replicas::text, learners::text FROM quorate.ranges";
+const RANGES: &str = "SELECT range_id, format('r%s from %s: leader %s, voters %s, learners %s', \
+    range_id, start_key, lease_holder, replicas, learners) FROM quorate.ranges";
 /// The time between two looks.
 const PERIOD: Duration = Duration::from_secs(1);
 
 /// The ranges of a cluster, and their changes since the first look.
 pub struct Placement {
     connection: Box<dyn Connection>,
-    ranges: BTreeMap<i64, Row>,
+    ranges: BTreeMap<i64, String>,
+    /// The changes that the last look has found.
+    news: Vec<String>,
     began: Instant,
     changed: Instant,
     moves: usize,
@@ -26,7 +29,7 @@ impl Placement {
     /// Those of the target.
     pub async fn watch(mut connection: Box<dyn Connection>) -> Result<Placement, TargetError> {
         let (ranges, now) = (ranges(connection.as_mut()).await?, Instant::now());
-        Ok(Placement { connection, ranges, began: now, changed: now, moves: 0 })
+        Ok(Placement { connection, ranges, news: Vec::new(), began: now, changed: now, moves: 0 })
     }
 
     /// Returns the number of ranges that have come, gone, or changed a replica or their leader since the last look.
@@ -35,8 +38,10 @@ impl Placement {
     /// Those of the target.
     pub async fn look(&mut self) -> Result<usize, TargetError> {
         let now = ranges(self.connection.as_mut()).await?;
-        let gone = self.ranges.keys().filter(|range| !now.contains_key(range)).count();
-        let moves = gone + now.iter().filter(|(range, row)| self.ranges.get(range) != Some(row)).count();
+        let gone = self.ranges.keys().filter(|range| !now.contains_key(range)).map(|range| format!("r{range} is gone"));
+        let changed = now.iter().filter(|(range, place)| self.ranges.get(range) != Some(place));
+        self.news = gone.chain(changed.map(|(_, place)| place.clone())).collect();
+        let moves = self.news.len();
         if moves > 0 {
             (self.ranges, self.changed, self.moves) = (now, Instant::now(), self.moves + moves);
         }
@@ -65,6 +70,11 @@ impl Placement {
         Ok(Some(self.changed - self.began))
     }
 
+    /// Describes each range that the last look has found changed.
+    pub fn news(&self) -> &[String] {
+        &self.news
+    }
+
     /// The number of ranges at the last look, with those of the system.
     pub fn ranges(&self) -> usize {
         self.ranges.len()
@@ -78,6 +88,7 @@ impl fmt::Display for Placement {
     }
 }
 
-async fn ranges(connection: &mut dyn Connection) -> Result<BTreeMap<i64, Row>, TargetError> {
-    Ok(connection.query(RANGES).await?.into_iter().filter_map(|row| Some((row.first()?.int(), row))).collect())
+async fn ranges(connection: &mut dyn Connection) -> Result<BTreeMap<i64, String>, TargetError> {
+    let place = |row: &Row| Some((row.first()?.int(), row.get(1)?.text().to_owned()));
+    Ok(connection.query(RANGES).await?.iter().filter_map(place).collect())
 }

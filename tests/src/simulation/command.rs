@@ -55,7 +55,7 @@ struct Arguments {
     /// Without leases: every new ID that is read costs a round.
     #[arg(long)]
     rounds: bool,
-    /// Print the trace of every run.
+    /// Print the trace of every run; with --capacity, each move of a range.
     #[arg(long)]
     trace: bool,
     /// Leave out the faults with these numbers (from 0) of a seed's plan.
@@ -234,7 +234,7 @@ fn compare_sizes(arguments: &Arguments, workload: Workload, seed: u64) -> ExitCo
     let done = arguments.sizes.iter().try_for_each(|nodes| {
         let mut trial = Trial::new(workload, (*nodes).into());
         (trial.setup.seed, trial.setup.remote_stock) = (seed, arguments.remote_stock);
-        trial.pace = arguments.pace.unwrap_or(trial.pace);
+        (trial.pace, trial.tells) = (arguments.pace.unwrap_or(trial.pace), arguments.trace);
         trial.lasts = arguments.serve.map_or(trial.lasts, Duration::from_secs);
         trial.run(|line| eprintln!("{line}")).map(|outcome| outcomes.push(outcome))
     });

@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Without a move for this long, the cluster is at rest.
-const CALM: Duration = Duration::from_secs(25);
+/// Without a move for this long, the cluster is at rest. At a slow pace, a leader samples a range for half a minute before it cuts.
+const CALM: Duration = Duration::from_secs(35);
 const LIMIT: Duration = Duration::from_secs(300);
 /// The time over which the idle cost is taken, and that in which the queues fill once the pauses have ended.
 const IDLE: Duration = Duration::from_secs(2);
@@ -32,6 +32,8 @@ pub struct Trial {
     pub pace: u32,
     /// The time of the measurement.
     pub lasts: Duration,
+    /// Whether each move is reported, and the CPU time of each node.
+    pub tells: bool,
 }
 
 /// The result of a [`Trial`].
@@ -48,7 +50,7 @@ impl Trial {
     pub fn new(workload: Workload, nodes: usize) -> Trial {
         let mut setup = Setup::new(workload, nodes, 1_000);
         setup.items = 1_000;
-        Trial { setup, pace: 200, lasts: Duration::from_secs(1) }
+        Trial { setup, pace: 100, lasts: Duration::from_secs(1), tells: false }
     }
 
     /// Forms the cluster, lets it place its ranges, and measures it. `report` is told of the progress.
@@ -82,6 +84,7 @@ impl Trial {
             // No checker reads the transactions, which would fill the memory.
             drop(world.witnessed().take());
             looks += 1;
+            placement.news().iter().filter(|_| self.tells).for_each(|news| report(format!("{looks:>5} s  {news}")));
             if looks % 10 == 0 {
                 report(format!("{nodes} nodes: {placement}"));
             }
@@ -92,6 +95,10 @@ impl Trial {
         sleep(RAMP).await;
         let committed = clients.committed();
         let cost = clients.during(meter.cost(self.lasts, &committed, &idle)).await?;
+        if self.tells {
+            let each = Vec::from_iter(cost.cpu_seconds.iter().map(|seconds| format!("{:.0}", seconds * 1e6)));
+            report(format!("microseconds for each transaction, by node: {}", each.join(" ")));
+        }
         self.setup.check(target.as_ref(), clients.stop().await?).await?;
         Ok(Outcome { cost, rest })
     }

@@ -74,7 +74,7 @@ pub(super) struct ScaleArgs {
     #[arg(long, value_name = "TIME", default_value = "4s", value_parser = positive)]
     duration: Duration,
     /// The time without a move after which the ranges count as placed
-    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = units::duration)]
+    #[arg(long, value_name = "TIME", default_value = "25s", value_parser = units::duration)]
     calm: Duration,
     /// Measure although ranges still move after this time
     #[arg(long, value_name = "TIME", default_value = "3m", value_parser = units::duration)]
