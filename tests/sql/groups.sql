@@ -10,6 +10,15 @@ ALTER TABLE a_1 SPLIT AT VALUES (0);
 ALTER TABLE a_2 SPLIT AT VALUES (0);
 CREATE VIEW pieces AS SELECT r.table_name FROM quorate.ranges r WHERE r.start_key LIKE '/a\_%' ORDER BY 1
 ----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+ALTER TABLE
+ALTER TABLE
+CREATE VIEW
 
 -- Ranges and defaults do not count. A table that is attached joins its group only if it has no rows.
 CREATE TABLE b_rest PARTITION OF b DEFAULT;
@@ -25,15 +34,36 @@ CREATE TABLE d_2 AS SELECT 2 AS tenant;
 ALTER TABLE d ATTACH PARTITION d_2 FOR VALUES IN (2);
 SELECT obj_description('c_2_day'::regclass), (SELECT count(*) FROM d)
 ----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE INDEX
+COMMENT
+ALTER TABLE
+CREATE TABLE
+SELECT 1
+ALTER TABLE
+obj_description | count
+kept | 1
+SELECT 1
 
 TABLE pieces
 ----
+table_name
+a_1, a_2, b_1, c_1_old
+a_2, b_2, c_2
+SELECT 2
 
 -- A table stays in its group through rewrites, DETACH, UNDROP and RESTORE.
 INSERT INTO a VALUES (1, 1, 'x'), (2, 1, 'y');
 INSERT INTO b VALUES (1, 1), (1, 2);
 INSERT INTO c VALUES (1, 1), (2, 1)
 ----
+INSERT 0 2
+INSERT 0 2
+INSERT 0 2
 
 SELECT quorate.last_commit_id() \gset
 ----
@@ -41,40 +71,68 @@ SELECT quorate.last_commit_id() \gset
 UPDATE a SET note = 'z' WHERE tenant = 2;
 DELETE FROM c WHERE tenant = 2
 ----
+UPDATE 1
+DELETE 1
 
-UNDO TRANSACTION
+UNDO LAST TRANSACTION
 ----
+ERROR 42601: syntax error at end of input
+POSITION: 17
 
 TRUNCATE b_1
 ----
+TRUNCATE TABLE
 
 ALTER TABLE b ALTER id TYPE bigint
 ----
+ALTER TABLE
 
 ALTER TABLE c DETACH PARTITION c_2;
 DROP TABLE c_2
 ----
+ALTER TABLE
+DROP TABLE
 
 UNDROP TABLE c_2
 ----
+NOTICE: table "c_2" is no longer a partition of "c"
+UNDROP TABLE
 
 TABLE pieces
 ----
+table_name
+a_1, a_2, b_1, c_1_old
+a_2, b_2, c_2
+SELECT 2
 
-SELECT table_name, op, key, new FROM quorate.changes(:id) WHERE op <> 'alter' AND table_name <> 'c_2' ORDER BY commit_id, table_name, op
+SELECT table_name, op, key, new FROM quorate.changes(after => :id) WHERE op <> 'alter' AND table_name <> 'c_2' ORDER BY commit_id, table_name, op
 ----
+ERROR 42P02: there is no parameter :id
+POSITION: 54
 
 SELECT * FROM b AS OF SYSTEM TIME :id ORDER BY tenant
 ----
+id | tenant
+1 | 1
+1 | 2
+SELECT 2
 
 RESTORE TABLE b_1 AS OF SYSTEM TIME :id AS b_1_then \gset
 ----
+NOTICE: partition "b_1" is restored as a table by itself
 
 SELECT *, (SELECT count(*) FROM c_2) FROM b_1_then
 ----
+id | tenant | count
+1 | 1 | 0
+SELECT 1
 
 TABLE pieces
 ----
+table_name
+a_1, a_2, b_1, c_1_old, b_1_then
+a_2, b_2, c_2
+SELECT 2
 
 -- Locks and ranges name the table of a key.
 BEGIN;
@@ -83,6 +141,17 @@ SELECT table_name, key FROM quorate.locks WHERE table_name IS NOT NULL;
 SELECT relation::regclass FROM pg_locks WHERE locktype = 'tuple';
 ROLLBACK
 ----
+BEGIN
+id | tenant
+1 | 2
+SELECT 1
+table_name | key
+b_2 | /b_2/b_2_pkey/1/2
+SELECT 1
+relation
+b_2
+SELECT 1
+ROLLBACK
 
 -- Schemas are groups from the third that has a table of the same name, or as the setting says.
 CREATE SCHEMA s1; CREATE SCHEMA s2; CREATE SCHEMA s3; CREATE SCHEMA s4;
@@ -99,6 +168,30 @@ ALTER TABLE s3.a_t SPLIT AT VALUES (0);
 ALTER TABLE s4.a_4 SPLIT AT VALUES (0);
 TABLE pieces
 ----
+CREATE SCHEMA
+CREATE SCHEMA
+CREATE SCHEMA
+CREATE SCHEMA
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+SET
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+SET
+CREATE TABLE
+RESET
+ALTER TABLE
+ALTER TABLE
+table_name
+a_1, a_4, u4
+a_1, b_1, c_1_old, b_1_then, a_t
+a_2, a_t, u3, u3_2
+a_2, b_2, c_2
+SELECT 4
 
 -- PARTITIONS makes ordinary hash partitions.
 CREATE TABLE h_p1 ();
@@ -108,20 +201,41 @@ SELECT relname, pg_get_expr(relpartbound, oid), (SELECT count(*) FROM h WHERE ta
   (SELECT count(*) FROM pg_constraint WHERE conrelid = c.oid AND contype IN ('p', 'c'))
 FROM pg_class c WHERE relispartition AND relkind = 'r' AND relname LIKE 'h%' ORDER BY 1
 ----
+CREATE TABLE
+CREATE TABLE
+INSERT 0 3
+relname | pg_get_expr | count | count
+h_p0 | FOR VALUES WITH (modulus 3, remainder 0) | 0 | 2
+h_p11 | FOR VALUES WITH (modulus 3, remainder 1) | 2 | 2
+h_p2 | FOR VALUES WITH (modulus 3, remainder 2) | 1 | 2
+SELECT 3
 
 CREATE TEMP TABLE "T t" (id int) PARTITION BY HASH (id) PARTITIONS 2;
 CREATE TABLE a_9 PARTITION OF a FOR VALUES IN (9) PARTITION BY HASH (id) PARTITIONS 2;
 SELECT relid::text FROM pg_partition_tree('"T t"') UNION ALL SELECT relid::text FROM pg_partition_tree('a_9')
 ----
+CREATE TABLE
+CREATE TABLE
+relid
+"T t"
+"T t_p0"
+"T t_p1"
+a_9
+a_9_p0
+a_9_p1
+SELECT 6
 
 CREATE TABLE wrong (id int) PARTITION BY LIST (id) PARTITIONS 2
 ----
+ERROR 42P17: PARTITIONS needs PARTITION BY HASH
 
 CREATE TABLE wrong (id int) PARTITION BY HASH (id) PARTITIONS 0
 ----
+ERROR 22023: the number of partitions must be between 1 and 4096
 
 CREATE TABLE wrong (id int) PARTITION BY HASH (id) PARTITIONS 4097
 ----
+ERROR 22023: the number of partitions must be between 1 and 4096
 
 -- Indexes are split by their own keys.
 CREATE TABLE t (id int PRIMARY KEY, name text, n int, tags int[]);
@@ -133,44 +247,79 @@ SELECT start_key FROM quorate.ranges WHERE start_key LIKE '/t/%';
 ALTER INDEX t_n UNSPLIT AT VALUES (5);
 ALTER INDEX t_n UNSPLIT ALL
 ----
+CREATE TABLE
+CREATE INDEX
+CREATE INDEX
+ALTER INDEX
+ALTER INDEX
+start_key
+/t/t_pkey/7
+/t/t_n/5
+/t/t_n/3/0xa06d0001
+SELECT 3
+ALTER INDEX
+ALTER INDEX
 
 ALTER INDEX t_n SPLIT AT VALUES (1, 'a', 2)
 ----
+ERROR 42601: SPLIT AT takes at most 2 values for index "t_n"
+POSITION: 13
 
 ALTER INDEX t_tags SPLIT AT VALUES ('{1}')
 ----
+ERROR 0A000: SPLIT AT is not supported for gin indexes
+HINT: Their ranges are split by size and load.
 
 ALTER INDEX a_pkey SPLIT AT VALUES (1)
 ----
+ERROR 42809: index "a_pkey" is partitioned
+HINT: Name the index of a partition.
 
 ALTER INDEX t SPLIT AT VALUES (1)
 ----
+ERROR 42809: "t" is not an index
+POSITION: 13
 
 -- The node of a key: partition keys first, then the rest of the primary key.
 SELECT quorate.node_of('t') AS whole, quorate.node_of('t', 8) AS plain, quorate.node_of('b', 2, '1') AS part,
   quorate.node_of('h', 'ann') AS hashed, quorate.node_of('c', 1) AS nested, quorate.node_of('a', 77) AS nowhere
 ----
+whole | plain | part | hashed | nested | nowhere
+1 | 1 | 1 | 1 | 1 | NULL
+SELECT 1
 
 SELECT quorate.node_of('a')
 ----
+ERROR 22023: a value is needed for each column of the partition key of table "a"
 
 SELECT quorate.node_of('t', 1, 2)
 ----
+ERROR 22023: the key of table "t" has fewer columns than there are values
 
 SELECT quorate.node_of('t', now())
 ----
+ERROR 42804: the key is of type integer, but the value is of type timestamp with time zone
 
 SELECT quorate.node_of('pieces', 1)
 ----
+ERROR 42809: "pieces" is not a table
 
 CREATE ROLE guest;
 GRANT SELECT ON b TO guest;
 SET ROLE guest;
 SELECT quorate.node_of('b', 1)
 ----
+CREATE ROLE
+GRANT
+SET
+node_of
+1
+SELECT 1
 
 SELECT quorate.node_of('a', 1)
 ----
+ERROR 42501: permission denied for table a
 
 ALTER INDEX t_n SPLIT AT VALUES (1)
 ----
+ERROR 42501: must be owner of index t_n

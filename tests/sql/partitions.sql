@@ -491,21 +491,13 @@ count
 4
 SELECT 1
 
--- Constants prune when the plan is made, parameters when it runs.
+-- The whole key selects its partition. A part of it prunes them when the plan runs.
 EXPLAIN (COSTS OFF) SELECT * FROM log WHERE lower(kind) = 'b' AND n = 5
 ----
 QUERY PLAN
-Append
-  Subplans Removed: 1
-  ->  Filter
-        Filter: (('b'::text = 'b'::text) OR ('c'::text = 'b'::text))
-        ->  Append
-              Subplans Removed: 1
-              ->  Filter
-                    Filter: (partition_remainder(2, 5) = 1)
-                    ->  Seq Scan on log_b1
-                          Filter: ((n = 5) AND (lower(kind) = 'b'::text))
-                          At Leaseholders: filter (if the scan is long)
+Seq Scan on log_b1
+  Filter: ((n = 5) AND (lower(kind) = 'b'::text))
+  At Leaseholders: filter (if the scan is long)
 EXPLAIN
 
 PREPARE of_x (int) AS SELECT y FROM grid WHERE x = $1;

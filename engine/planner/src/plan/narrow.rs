@@ -16,9 +16,9 @@
 
 use super::implication::{Constants, comparable};
 use super::logical::collect_columns;
-use super::partition::{Leaf, Route, Routing, Selector};
+use super::partition::{Route, Routing, Selector};
 use super::rules::ViewCondition;
-use super::{Expr, LockRows, Need, Node, NodeKind, Plan, PlanBody, RowMark, WriteRules};
+use super::{Expr, LockRows, Need, Node, NodeKind, Plan, PlanBody, RowMark, Scan, WriteRules};
 use crate::catalog::{CatalogView, Partitioning, TableId};
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value, cast};
@@ -146,20 +146,15 @@ impl Outline {
 
     /// The copy of `whole` for one partition of each key.
     fn fill(&self, whole: &Plan, catalog: &CatalogView, places: &[usize]) -> Option<Plan> {
-        let (mut plan, mut chosen) = (self.plan.clone(), Vec::new());
+        let mut plan = self.plan.clone();
         let appends = walk(whole).into_iter().filter_map(|node| match &node.kind {
             NodeKind::Append { inputs, selector: Some(selector) } => Some((inputs, selector)),
             _ => None,
         });
+        let mut chosen = Vec::new();
         for ((inputs, selector), place) in appends.zip(places) {
             let input = input_of(inputs, selector, *place)?;
-            let partition = catalog.table(selector.partitioning.partitions()[*place].table)?;
-            let lineage = Vec::from_iter(catalog.ancestors(partition).chain([partition]).map(|table| table.id));
-            let below = catalog.partition_tree(partition).into_iter().map(|table| table.id);
-            lineage.iter().copied().chain(below).for_each(|table| plan.needs.add(Need::partition(table)));
-            if partition.partitioning.is_none() && locks_in_scan(input) {
-                plan.locked_partitions.extend(lineage);
-            }
+            rely_on(&mut plan, catalog, selector.partitioning.partitions()[*place].table, locks_in_scan(input))?;
             chosen.push(input);
         }
         // A row of a table belongs to one partition only if all keys of that table agree.
@@ -176,17 +171,17 @@ impl Outline {
             }
             Some(())
         })?;
-        let rules = match &mut plan.body {
-            PlanBody::Insert(insert) => Some(&mut insert.rules),
-            PlanBody::Update(update) => Some(&mut update.rules),
-            PlanBody::Delete(delete) => Some(&mut delete.rules),
-            _ => None,
-        };
-        if let Some(rules) = rules
-            && let Some(routing) = &rules.routing
-        {
-            let routing = Some(Arc::new(narrow_routing(routing, rules.table.columns.len(), &place_in)?));
-            *rules = Arc::new(WriteRules { routing, ..WriteRules::clone(rules) });
+        walk_mut(&mut plan, &mut |node| {
+            if let Some(scan) = projected_scan(node) {
+                node.kind = NodeKind::Scan(scan);
+            }
+            Some(())
+        })?;
+        match &mut plan.body {
+            PlanBody::Insert(insert) => narrow_rules(&mut insert.rules, &place_in)?,
+            PlanBody::Update(update) => narrow_rules(&mut update.rules, &place_in)?,
+            PlanBody::Delete(delete) => narrow_rules(&mut delete.rules, &place_in)?,
+            _ => {}
         }
         Some(plan)
     }
@@ -278,6 +273,26 @@ fn input_of<'n>(inputs: &'n [Node], selector: &Selector, place: usize) -> Option
     }
 }
 
+/// Makes a plan rely on a partition that it reads, and on the tables above and below it.
+fn rely_on(plan: &mut Plan, catalog: &CatalogView, partition: TableId, locks: bool) -> Option<()> {
+    let partition = catalog.table(partition)?;
+    for table in catalog.ancestors(partition).chain(&catalog.partition_tree(partition)) {
+        plan.needs.add(Need::partition(table.id));
+        if locks && partition.partitioning.is_none() {
+            plan.locked_partitions.push(table.id);
+        }
+    }
+    Some(())
+}
+
+/// The scan that does the work of a projection which only picks columns of it.
+fn projected_scan(node: &Node) -> Option<Box<Scan>> {
+    let NodeKind::Project { input, exprs } = &node.kind else { return None };
+    let NodeKind::Scan(scan) = &input.kind else { return None };
+    let slot = |expr: &Expr| if let Expr::Column { slot, .. } = expr { Some(*slot) } else { None };
+    scan.relaid(&exprs.iter().map(slot).collect::<Option<Vec<usize>>>()?)
+}
+
 fn locks_in_scan(node: &Node) -> bool {
     matches!(&node.kind, NodeKind::Scan(scan) if scan.lock.is_some()) || node.inputs().into_iter().any(locks_in_scan)
 }
@@ -292,15 +307,17 @@ fn narrow_marks(locking: &LockRows, place_in: &dyn Fn(TableId) -> Option<usize>)
     Some(LockRows { marks, condition, limit, is_ordered: locking.is_ordered, recheck: None })
 }
 
-/// `width` is the number of columns of the table that the statement names.
-fn narrow_routing(routing: &Routing, width: usize, place_in: &dyn Fn(TableId) -> Option<usize>) -> Option<Routing> {
+fn narrow_rules(rules: &mut Arc<WriteRules>, place_in: &dyn Fn(TableId) -> Option<usize>) -> Option<()> {
+    let Some(routing) = &rules.routing else { return Some(()) };
     let (root, mut leaves) = narrow_route(&routing.root, &routing.leaves, place_in)?;
     let mut is_direct = false;
-    if let (Route::Leaf(_), [Leaf { is_sole, places, rules, .. }]) = (&root, &mut leaves[..]) {
-        *is_sole = true;
-        is_direct = rules.triggers.is_none() && places.iter().copied().eq((0..width).map(Some));
+    if let (Route::Leaf(_), [leaf]) = (&root, &mut leaves[..]) {
+        leaf.is_sole = true;
+        let has_same_columns = leaf.places.iter().copied().eq((0..rules.table.columns.len()).map(Some));
+        is_direct = has_same_columns && leaf.rules.triggers.is_none();
     }
-    Some(Routing { root, leaves, is_direct })
+    Arc::make_mut(rules).routing = Some(Arc::new(Routing { root, leaves, is_direct }));
+    Some(())
 }
 
 /// The route after its first step, with the leaves that it still reaches.

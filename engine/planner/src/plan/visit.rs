@@ -3,6 +3,7 @@
 use super::{Bound, Expr, Node, NodeKind, Plan, PlanBody, Scan};
 use crate::statistics::{Evaluate, constant};
 use quorate_types::{Value, meter};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 macro_rules! inputs_of {
@@ -95,6 +96,27 @@ impl Node {
 }
 
 impl Scan {
+    /// The scan of these of its values, in this order, if none is wanted twice and its filter reads no other.
+    pub(crate) fn relaid(&self, slots: &[usize]) -> Option<Box<Scan>> {
+        let is_lost = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if !slots.contains(slot));
+        let has_repeats = BTreeSet::from_iter(slots).len() < slots.len();
+        if self.nearest.is_some() || has_repeats || self.filter.as_ref().is_some_and(|filter| filter.any(is_lost)) {
+            return None;
+        }
+        let mut scan = Box::new(self.clone());
+        if let Some(filter) = &mut scan.filter {
+            filter.transform(&mut |part| {
+                if let Expr::Column { slot, .. } = part
+                    && let Some(place) = slots.iter().position(|known| known == slot)
+                {
+                    *slot = place;
+                }
+            });
+        }
+        scan.columns = slots.iter().map(|slot| self.columns[*slot]).collect();
+        Some(scan)
+    }
+
     /// The expressions that it computes before its first row.
     fn start_exprs_mut(&mut self) -> impl Iterator<Item = &mut Expr> {
         let spans = self.spans.iter_mut().flat_map(|span| {

@@ -125,6 +125,7 @@ mod tests {
     use super::*;
     use crate::node::{Node, NodeOptions};
     use crate::{Database, SqlState};
+    use quorate_planner::catalog::{Group, SchemaId, Table};
     use quorate_types::row::TableKey;
 
     /// The number of indexes of a table of which the engine holds keys.
@@ -181,6 +182,26 @@ mod tests {
         let warned: String =
             db.query_one("SELECT message FROM quorate.warnings WHERE kind = 'cursor'", ()).await.unwrap();
         assert!(warned.starts_with("cursor \"slow\" has lost its history"), "{warned}");
+        node.shutdown().await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_group_loses_only_the_indexes_that_no_table_has() {
+        let node = Node::start(NodeOptions::memory()).await.unwrap();
+        let (db, client) = (node.db(), node.gateway().client.clone());
+        db.batch("CREATE SCHEMA s").await.unwrap();
+        for name in ["kept", "emptied", "dropped"] {
+            let table = format!("CREATE TABLE s.{name} (a int PRIMARY KEY, b int UNIQUE)");
+            db.batch(&format!("SET group_by_schema = on; {table}; INSERT INTO s.{name} VALUES (1, 1)")).await.unwrap();
+        }
+        let schema: u32 = db.query_one("SELECT 's'::regnamespace::int8", ()).await.unwrap();
+        let group = Some(Group::of_schema(SchemaId(schema)));
+        let storage = [Table { group, ..Table::default() }.storage_id(); 3];
+        db.batch("TRUNCATE s.emptied; DROP TABLE s.dropped").await.unwrap();
+        until(&client, storage, [6; 3]).await;
+        node.retain(Some(Duration::from_millis(200)));
+        until(&client, storage, [2; 3]).await;
+        assert_eq!(db.query_one::<i32>("SELECT a FROM s.kept WHERE b = 1", ()).await.unwrap(), 1);
         node.shutdown().await.unwrap();
     }
 

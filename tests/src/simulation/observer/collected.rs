@@ -38,7 +38,7 @@ pub(super) struct Collected {
     aborted: BTreeSet<TxnId>,
     gone: BTreeSet<(Vec<u8>, TxnId)>,
     forgotten: BTreeSet<Vec<u8>>,
-    /// The indexes that were freed, each with its table and the lowest floor at which it was.
+    /// The indexes that were freed, each with its storage ID and the lowest floor at which it was.
     freed: BTreeMap<(u32, u32), TxnId>,
     findings: Vec<String>,
 }
@@ -148,10 +148,12 @@ impl Collected {
         true
     }
 
-    /// Whether the catalog has an index of a table at `floor` or later.
-    fn is_listed(&self, (table, index): (u32, u32), floor: TxnId) -> bool {
-        let Some(versions) = self.versions.get(&descriptor_key(table)) else { return false };
-        let mut seen = versions.range(..=floor).next_back().into_iter().chain(versions.range(floor..));
+    /// Whether the catalog has an index with this storage ID at `floor` or later.
+    fn is_listed(&self, (storage, index): (u32, u32), floor: TxnId) -> bool {
+        let (first, last) = if TableKey::is_group(storage) { (0, u32::MAX) } else { (storage, storage) };
+        let tables = self.versions.range(descriptor_key(first)..=descriptor_key(last));
+        let mut seen =
+            tables.flat_map(|(_, all)| all.range(..=floor).next_back().into_iter().chain(all.range(floor..)));
         seen.any(|(_, stored)| match stored.as_deref().map(Descriptor::from_bytes) {
             Some(Ok(Descriptor::Table(table))) => table.index(IndexId(index)).is_some(),
             _ => false,
@@ -191,7 +193,7 @@ impl Collected {
     }
 }
 
-/// The user key of a version, with its table and index, and the history floor of its range on `node`.
+/// The user key of a version, with its storage ID and index, and the history floor of its range on `node`.
 fn in_index(
     node: u64,
     keyspace: Keyspace,

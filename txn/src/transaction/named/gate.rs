@@ -38,6 +38,9 @@ pub(super) const ANY: &[u8] = b"G";
 /// The pauses between two polls of the transactions inside a gate.
 pub(super) const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(25));
 
+/// Up to so many gates are looked for one by one among those that were passed.
+const FEW_GATES: usize = 64;
+
 /// One of the gates of an object. A transaction that passes it passes those of the lower levels too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct Gate {
@@ -136,13 +139,23 @@ impl Gates {
             {
                 return Some(Stop::Change(gate, change));
             }
-            for gate in gates {
-                if !gate.is_among(passed) {
-                    passed.push(*gate);
-                }
-            }
+            add_gates(passed, gates);
             None
         })
+    }
+}
+
+/// A statement may have a gate for each of thousands of partitions, which must not be compared in pairs.
+fn add_gates(passed: &mut Passed, gates: &[Gate]) {
+    if gates.len() > FEW_GATES {
+        let known = BTreeSet::from_iter(passed.iter().copied());
+        let is_new = |gate: &&Gate| known.range(**gate..).next().is_none_or(|next| next.object != gate.object);
+        return passed.extend(gates.iter().filter(is_new).copied());
+    }
+    for gate in gates {
+        if !gate.is_among(passed) {
+            passed.push(*gate);
+        }
     }
 }
 

@@ -29,7 +29,7 @@ impl Descriptor {
 
 /// Whether these nodes have the function that is declared under this name, provided that they have its types.
 pub(crate) fn knows_function(name: &str) -> bool {
-    !matches!(name, "uuidv4" | "uuidv7")
+    !matches!(name, "uuidv4" | "uuidv7" | "quorate.node_of")
 }
 
 fn knows_table(table: &Table) -> bool {

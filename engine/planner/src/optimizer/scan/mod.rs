@@ -221,33 +221,13 @@ pub(super) fn is_known_not_null(conjunct: &Expr, table: &Table, columns: &[Col])
     !ty.is_row() && columns.iter().position(|col| col.id == *slot).is_some_and(|place| !table.columns[place].nullable)
 }
 
-/// The scan with its values in the wanted order, if none is wanted twice and it has no filter that would lose a column.
+/// The scan with its values in the wanted order, if it [can](crate::plan::Scan::relaid) lay them out so.
 pub(super) fn relaid(built: &Built, wanted: &[ColId]) -> Option<Built> {
     let NodeKind::Scan(scan) = &built.node.kind else { return None };
-    if scan.nearest.is_some() || wanted.iter().collect::<BTreeSet<_>>().len() < wanted.len() {
-        return None;
-    }
     let slots: Vec<usize> =
         wanted.iter().map(|id| built.layout.iter().position(|known| known == id)).collect::<Option<_>>()?;
-    if scan
-        .filter
-        .iter()
-        .any(|expr| expr.any(&mut |part| matches!(part, Expr::Column { slot, .. } if !slots.contains(slot))))
-    {
-        return None;
-    }
-    let mut scan = scan.clone();
-    if let Some(expr) = &mut scan.filter {
-        expr.transform(&mut |part| {
-            if let Expr::Column { slot, .. } = part
-                && let Some(place) = slots.iter().position(|known| known == slot)
-            {
-                *slot = place;
-            }
-        });
-    }
+    let scan = scan.relaid(&slots)?;
     let types = slots.iter().map(|slot| built.node.types[*slot].clone()).collect();
-    scan.columns = slots.iter().map(|slot| scan.columns[*slot]).collect();
     let node = Node { kind: NodeKind::Scan(scan), types, rows: built.node.rows };
     Some(Built { node, layout: wanted.to_vec(), order: built.order.clone() })
 }
