@@ -166,6 +166,8 @@ fn a_restored_sequence_goes_on_above_its_rows() {
         for _ in 0..3 {
             let ticket = "INSERT INTO ticket SELECT max(nextval('ticket_id_seq')) FROM generate_series(1, 64)";
             db.batch(ticket).await.unwrap();
+            // The blocks of a busy sequence would be fetched ahead.
+            sleep(Duration::from_secs(2)).await;
         }
         db.batch("BACKUP INTO s").await.unwrap();
         let id = number(&db, "SELECT max(commit_id) FROM quorate.changes(relation => 'ticket')").await;
