@@ -21,6 +21,9 @@ const LIMIT: Duration = Duration::from_secs(300);
 /// The time over which the idle cost is taken, and that in which the queues fill once the pauses have ended.
 const IDLE: Duration = Duration::from_secs(2);
 const RAMP: Duration = Duration::from_millis(200);
+/// Ranges are placed for their load from this fraction (1/n) of the pace on. The usual rate is small beside a real node's requests,
+/// and would be more than a paced node sends to `item`.
+const WARM: u32 = 20;
 /// A new order has about so many statements.
 const ORDER_STATEMENTS: f64 = 48.0;
 
@@ -50,7 +53,7 @@ impl Trial {
     pub fn new(workload: Workload, nodes: usize) -> Trial {
         let mut setup = Setup::new(workload, nodes, 1_000);
         setup.items = 1_000;
-        Trial { setup, pace: 100, lasts: Duration::from_secs(1), tells: false }
+        Trial { setup, pace: 60, lasts: Duration::from_secs(1), tells: false }
     }
 
     /// Forms the cluster, lets it place its ranges, and measures it. `report` is told of the progress.
@@ -71,6 +74,7 @@ impl Trial {
     async fn measure(&self, world: &Arc<World>, report: impl Fn(String)) -> Result<Outcome, TargetError> {
         let (target, nodes): (Arc<dyn Target>, _) = (Arc::new(Nodes::new(world.clone())), self.setup.nodes);
         (0..nodes).for_each(|at| world.open_account(at, 1));
+        world.place_by_load_from(self.pace.div_ceil(WARM).into());
         let ledger = world.network().ledger().clone();
         let clocks = move || (1..=nodes as u64).map(|node| Some(ledger.busy_time(node)?.as_secs_f64())).collect();
         let mut meter = Meter::new(target.connect(0).await?, nodes, Some(Box::new(clocks)));

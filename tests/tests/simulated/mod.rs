@@ -13,6 +13,7 @@ use quorate::{Database, Error, Result, Transaction};
 use quorate_storage::version::{NEWEST, OLDEST};
 use quorate_tests::simulation::capacity::{self, Demand};
 use quorate_tests::simulation::fault::Kind;
+use quorate_tests::simulation::sizes::{Outcome, Trial};
 use quorate_tests::simulation::{Plan, Report, World, run, scale};
 use quorate_tests::workload;
 use std::ops::Range;
@@ -637,6 +638,16 @@ fn many_ranges_spread_over_new_nodes_and_stay() {
     let demand = Demand { clients: 2, lasts: Duration::from_millis(200), slowdown: 20 };
     let time = scale::settle(1, 8, 200, demand, drop).unwrap();
     assert!(time < Duration::from_secs(60), "{time:?}");
+}
+
+#[test]
+fn a_trial_counts_the_work_of_each_transaction() {
+    let mut trial = Trial::new(quorate_bench::scale::Workload::Updates, 3);
+    (trial.setup.clients, trial.pace, trial.lasts) = (1, 1, Duration::from_millis(300));
+    let Outcome { cost, rest } = trial.run(drop).unwrap();
+    let count = |name| cost.counts[quorate_bench::scale::COUNTS.iter().position(|count| count.0 == name).unwrap()];
+    assert_eq!([count("written_ranges"), count("raft_entries")].map(f64::round), [1.0, 3.0], "{cost:?}");
+    assert!(rest.is_some() && count("remote_requests") > 0.5 && cost.imbalance() > 1.0, "{cost:?}");
 }
 
 #[tokio::test(start_paused = true)]
