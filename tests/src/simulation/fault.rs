@@ -287,7 +287,11 @@ pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
     // It makes a run longer too, so beside other kinds only a quarter of the seeds have it.
     let is_loaded =
         !load.is_empty() && (kinds.is_empty() || StdRng::seed_from_u64(seed ^ 0x6c6f_6164).random_bool(0.25));
-    faults.extend(is_loaded.then_some(Fault { kind: Kind::Load, at: Duration::ZERO, lasts: length, salt: seed }));
+    if is_loaded {
+        // No range is cut for its load once a storm of merges has begun. Later, the storm meets the pieces and their copies.
+        faults.iter_mut().filter(|fault| fault.kind == Kind::MergeStorm).for_each(|storm| storm.at += length);
+        faults.push(Fault { kind: Kind::Load, at: Duration::ZERO, lasts: length, salt: seed });
+    }
     faults.indirect_sort_by_key(|fault| fault.at);
     faults
 }

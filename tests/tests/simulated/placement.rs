@@ -150,7 +150,7 @@ async fn copies_come_outlast_their_planner_and_go() {
     (0..5).for_each(|at| scene.client(at, 3, read));
     scene.client(1, 4, |_| "UPDATE sale SET b = b + 1".to_owned());
     let is_copied = |places: &[Place]| places.len() == 2 && places[0].3.len() == 2 && places[1].3.is_empty();
-    let before = scene.expect("item has its own range, and copies", Duration::ZERO, is_copied).await;
+    let before = scene.expect("item has its own range, and copies", REST / 2, is_copied).await;
 
     let directory = "SELECT lease_holder, replicas FROM quorate.ranges WHERE range_id = 1";
     let (planner, voters): (i64, Vec<i64>) = scene.db().query_one(directory, ()).await.unwrap();

@@ -301,7 +301,9 @@ impl<'a> Scales<'a> {
         takers().next()?;
         let voters = range.voters();
         let transfer = takers().find(|to| leads && voters.contains(to)).map(|to| Goal { swap: None, leader: Some(to) });
-        let givers = voters.iter().copied().filter(|from| (leads || *from == node) && item.can_leave(*from));
+        // The node that a copied range left would only need a copy again.
+        let may_give = |from: NodeId| item.can_leave(from) && !self.survey.copied.contains(&range.id());
+        let givers = voters.iter().copied().filter(|from| (leads || *from == node) && may_give(*from));
         let swaps = givers.filter_map(|from| {
             let to = takers().find(|to| self.is_near(from, *to) && self.may_swap(range, Swap { from, to: *to }))?;
             Some(Goal { swap: Some(Swap { from, to }), leader: leads.then_some(to) })
