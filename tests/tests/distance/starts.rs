@@ -137,6 +137,31 @@ fn a_first_request_keeps_to_the_lock_timeout() {
 }
 
 #[test]
+fn a_block_that_was_fetched_ahead_for_the_next_cycle_does_not_count() {
+    pinned("", async |regions| {
+        let mut near = regions.session(1).await;
+        near.run("CREATE SEQUENCE s MAXVALUE 100 CYCLE").await;
+        near.run("SELECT nextval('s') FROM generate_series(1, 90)").await;
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(near.ask("SELECT last_value FROM s").await, "90");
+        near.run("ALTER SEQUENCE s INCREMENT 2").await;
+        assert_eq!(near.ask("SELECT nextval('s')").await, "92");
+    });
+}
+
+#[test]
+fn a_burst_on_one_network_reserves_few_values_beyond_its_own() {
+    super::play("", &["region=a"; 3], async |regions| {
+        let (mut drawing, mut other) = (regions.session(1).await, regions.session(2).await);
+        drawing.run("CREATE SEQUENCE s").await;
+        drawing.run("SELECT nextval('s') FROM generate_series(1, 3000)").await;
+        sleep(Duration::from_secs(1)).await;
+        let next: u32 = other.ask("SELECT nextval('s')").await.parse().unwrap();
+        assert!((3_001..12_000).contains(&next), "{next}");
+    });
+}
+
+#[test]
 fn setval_is_not_overtaken_by_a_block_that_was_fetched_ahead() {
     pinned("", async |regions| {
         let mut far = regions.session(2).await;

@@ -39,10 +39,13 @@ const BLOCK: i64 = 64;
 /// The values lost when the node stops stay few compared with those that the statement used.
 const DOUBLING_AFTER: u32 = 16;
 const MOST_DOUBLINGS: u32 = 7;
-/// The time that a block should last in a cluster, the most that it grows in one step, and its greatest size.
+/// The time that a block should last in a cluster, and its greatest size.
 const LASTING: Duration = Duration::from_secs(1);
-const MOST_GROWTH: i64 = 8;
 const LARGEST_BLOCK: i64 = 1 << 20;
+/// The most that a block grows in one step. A burst leaves up to twice that multiple of its values unused, so the growth is fast only
+/// between regions, where each refill takes long.
+const NEAR_GROWTH: i64 = 2;
+const FAR_GROWTH: i64 = 8;
 /// A block beyond the usual size takes at most one in so many of the values that are left, since other nodes need some too.
 const SHARE: i128 = 64;
 
@@ -84,6 +87,8 @@ struct Block {
     increment: i64,
     left: i64,
     size: i64,
+    /// The stored state that it was taken from.
+    before: SequenceState,
 }
 
 impl Block {
@@ -107,10 +112,10 @@ impl Supply {
     }
 
     /// The size of a block that would last for [`LASTING`] if the last one was used up by `now`.
-    fn size_at(&self, now: Instant) -> i64 {
+    fn size_at(&self, now: Instant, growth: i64) -> i64 {
         let Some((began, size)) = self.last else { return BLOCK };
         let lasted = now.saturating_duration_since(began).as_secs_f64();
-        ((size as f64 * LASTING.as_secs_f64() / lasted) as i64).clamp(BLOCK, (size * MOST_GROWTH).min(LARGEST_BLOCK))
+        ((size as f64 * LASTING.as_secs_f64() / lasted) as i64).clamp(BLOCK, (size * growth).min(LARGEST_BLOCK))
     }
 }
 
@@ -262,7 +267,8 @@ fn begin_refill(client: &Client, facts: &Facts, sequence: &Arc<Sequence>, supply
         return refill.clone();
     }
     let now = facts.runtime.now();
-    let paced = if client.other_nodes() > 0 { supply.size_at(now) } else { BLOCK };
+    let growth = if client.is_spread() { FAR_GROWTH } else { NEAR_GROWTH };
+    let paced = if client.other_nodes() > 0 { supply.size_at(now, growth) } else { BLOCK };
     let (ended, refill) = oneshot::channel();
     let refill = refill.shared();
     (supply.refill, supply.last, supply.low) = (Some(refill.clone()), Some((now, paced)), 0);
@@ -309,7 +315,12 @@ pub async fn last_states(
     let given = |(id, mut state): (SequenceId, SequenceState)| {
         for block in supplies.get(&counter_of(facts, id)).into_iter().flat_map(|supply| supply.blocks.iter().rev()) {
             if block.after(block.left - 1) == state.last {
-                state.last = block.after(-1);
+                // A block that begins a cycle has no value before its first.
+                state = if block.left == block.size {
+                    block.before
+                } else {
+                    SequenceState { last: block.after(-1), ..state }
+                };
             }
         }
         (id, state)
@@ -357,14 +368,15 @@ async fn take_block(txn: &mut Transaction, sequence: &Sequence, least: i64, pace
         txn.get(&store::sequence_key(sequence.counter()), Some((LockMode::Update, LockWait::Wait))).await?;
     }
     let options = &sequence.options;
-    let next = state(txn, sequence).await?.next(sequence)?;
+    let before = state(txn, sequence).await?;
+    let next = before.next(sequence)?;
     let end = if options.increment > 0 { options.max } else { options.min };
     let room = (i128::from(end) - i128::from(next)) / i128::from(options.increment);
     let size = i128::from(options.cache.max(least)).max(i128::from(paced).min(room / SHARE));
     let left = size.min(room + 1).max(1) as i64;
     let last = next + (left - 1) * options.increment;
     txn.put(store::sequence_key(sequence.counter()), SequenceState { last, called: true }.to_bytes());
-    Ok(Block { next, increment: options.increment, left, size: left })
+    Ok(Block { next, increment: options.increment, left, size: left, before })
 }
 
 fn exhausted(sequence: &Sequence) -> Error {
