@@ -34,3 +34,15 @@ fn later_partitions_start_early() {
     let schema = (0..4).map(partition).fold(schema, |schema, partition| schema + &partition);
     assert_eq!(summed(&schema), ("3240".to_owned(), 2), "an S, and all four partitions");
 }
+
+#[test]
+fn the_error_of_a_later_input_waits_for_its_turn() {
+    pinned("", async |regions| {
+        let mut far = regions.session(2).await;
+        far.run("CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, 3000), 7").await;
+        let failing = "SELECT v FROM t WHERE 1 / (SELECT v - 7 FROM t WHERE k = 1) > 0";
+        far.run(&format!("BEGIN; DECLARE c CURSOR FOR SELECT v FROM t UNION ALL {failing}")).await;
+        assert_eq!(far.ask("FETCH c").await, "7");
+        assert_eq!(far.ask("MOVE ALL IN c").await, "22012");
+    });
+}

@@ -3,12 +3,13 @@
 //!
 //! In a cluster, other nodes begin with the scans of the next inputs while the first is read. The order of the chunks stays the same.
 
+use super::rowwise::is_about_data;
 use super::{Chunk, ColumnOperator};
 use crate::column::KeyFilter;
 use crate::eval::Context;
 use crate::program::{Step, Tree};
 use crate::pushdown::Demand;
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result};
 use std::collections::VecDeque;
 use std::ops::Range;
 
@@ -25,6 +26,8 @@ pub(super) struct Append {
     waiting: Option<Range<usize>>,
     /// Whether a chunk of the first input was asked for.
     is_reading: bool,
+    /// The error of a gate that was opened early. It waits for its turn, which a LIMIT or a cursor may never reach.
+    failed: Option<Error>,
     pub(super) key_filters: Vec<(usize, KeyFilter)>,
     /// See `Operator::expect`.
     pub(super) expected: Option<usize>,
@@ -38,6 +41,9 @@ impl Append {
         demand: Demand<'_>,
         context: &mut Context<'_>,
     ) -> Result<Option<Chunk>> {
+        if let Some(error) = self.failed.take() {
+            return Err(error);
+        }
         loop {
             if !std::mem::replace(&mut self.is_reading, true) {
                 let early = self.early_inputs(tree, context);
@@ -72,7 +78,10 @@ impl Append {
         demand: Demand<'_>,
         context: &mut Context<'_>,
     ) -> Result<()> {
-        self.open(count, node, context).await?;
+        match self.open(count, node, context).await {
+            Err(error) if is_about_data(&error) => self.failed = Some(error),
+            opened => opened?,
+        }
         for input in self.open.iter_mut().take(count) {
             input.start_early(demand, context).await?;
         }

@@ -46,7 +46,7 @@ fn demand_below<'t>(tree: &'t Tree, demand: Demand<'t>) -> Demand<'t> {
     if is_distinct { Demand::Groups((&exprs[..], &[])) } else { Demand::Rows }
 }
 
-fn is_about_data(error: &Error) -> bool {
+pub(super) fn is_about_data(error: &Error) -> bool {
     error.sqlstate().is_some_and(|state| state.as_str().starts_with("22"))
 }
 
