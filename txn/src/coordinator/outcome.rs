@@ -112,23 +112,23 @@ impl Coordinator {
                 let make = |place: usize| Request::Refresh { meta, spans: wave[place].1.clone(), from, to, prepared };
                 let shared = self.router.share_calls(wave.iter().map(|(route, _)| &**route).enumerate(), make);
                 let (wave, shared) = (&wave, &shared);
+                // Returns the unchecked spans. An overwritten read is `Err(None)`, which ends the wait for the other ranges.
                 let refresh_part = |place: usize| async move {
                     let (route, spans) = &wave[place];
                     match shared.send(place, route, || make(place)).await.answer {
-                        Answer::Reply(Reply::Ok) => Ok((true, Vec::new())),
-                        Answer::Reply(Reply::Unfinished { spans }) => Ok((true, spans)),
-                        Answer::Reply(Reply::ReadInvalid { .. }) => Ok((false, Vec::new())),
-                        Answer::Reply(Reply::TooOld { floor }) => Err(Error::TooOld { read_id: from, floor }),
-                        Answer::Reply(other) => Err(unexpected(&other)),
-                        Answer::Moved => Ok((true, spans.clone())),
-                        Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
+                        Answer::Reply(Reply::Ok) => Ok(Vec::new()),
+                        Answer::Reply(Reply::Unfinished { spans }) => Ok(spans),
+                        Answer::Reply(Reply::ReadInvalid { .. }) => Err(None),
+                        Answer::Reply(Reply::TooOld { floor }) => Err(Some(Error::TooOld { read_id: from, floor })),
+                        Answer::Reply(other) => Err(Some(unexpected(&other))),
+                        Answer::Moved => Ok(spans.clone()),
+                        Answer::Unavailable => Err(Some(Error::Unavailable(Some(route.descriptor.id)))),
                     }
                 };
-                for (valid, rest) in try_join_all((0..wave.len()).map(refresh_part)).await? {
-                    if !valid {
-                        return Ok(false);
-                    }
-                    left.extend(rest);
+                match try_join_all((0..wave.len()).map(refresh_part)).await {
+                    Ok(unchecked) => left.extend(unchecked.into_iter().flatten()),
+                    Err(None) => return Ok(false),
+                    Err(Some(error)) => return Err(error),
                 }
             }
         }

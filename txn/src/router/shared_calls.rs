@@ -101,6 +101,10 @@ impl SharedCalls<'_> {
         if let Some(reply) = self.reply(place, route).await {
             return Delivery { answer: Answer::Reply(reply), in_doubt: false, calls };
         }
+        if within.is_some() {
+            // Another range's refusal may have cut the call short. The caller sees it first, and then drops this request.
+            tokio::task::yield_now().await;
+        }
         let alone = self.router.send(route, make).await;
         Delivery { in_doubt: alone.in_doubt || within.is_some(), calls: alone.calls + calls, ..alone }
     }

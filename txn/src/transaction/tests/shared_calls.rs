@@ -3,7 +3,7 @@
 use super::world::{World, key};
 use crate::api::Reply;
 use crate::service::kind;
-use crate::{CommitPath, Detach, Error, LockMode, LockWait};
+use crate::{CommitPath, Error, LockMode, LockWait};
 use std::time::Duration;
 
 /// A world in which another node leads one range for each of these keys.
@@ -51,7 +51,14 @@ async fn a_range_that_waits_holds_back_no_refusal() {
     world.write(&[(&changed, "new")]).await;
     let mut rival = world.begin().await;
     rival.put(blocked, b"new".to_vec());
-    assert!(matches!(rival.detach(b"\x03bx", Vec::new()).await, Ok(Detach::Prepared(_))));
-    let ended = world.runtime.timeout(Duration::from_millis(100), txn.commit()).await;
-    assert!(matches!(ended, Some(Err(Error::Retry(_)))), "{ended:?}");
+    rival.put(key(2, "late"), Vec::new());
+    world.delay_votes(4, Duration::from_millis(200));
+    let refused = async {
+        world.runtime.sleep(Duration::from_millis(10)).await;
+        world.count_calls([]);
+        let ended = world.runtime.timeout(Duration::from_millis(100), txn.commit()).await;
+        assert!(matches!(ended, Some(Err(Error::Retry(_)))), "{ended:?}");
+        assert_eq!(world.count_calls([kind::RANGES, kind::RANGE]), [1, 0], "the waiting range is not asked again");
+    };
+    futures::future::join(rival.commit(), refused).await.0.unwrap();
 }
