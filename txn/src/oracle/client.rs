@@ -251,7 +251,7 @@ impl OracleClient {
     #[crate::boxed]
     pub async fn read_id_at(&self, time: u64) -> Result<Option<TxnId>> {
         let ask = Ask { as_of: Some(time), confirm: true, ..Ask::default() };
-        let id = self.ask(ask).await?.read_id;
+        let id = self.ask_alone(ask).await?.read_id;
         Ok((id > TxnId(0)).then_some(id))
     }
 
@@ -300,10 +300,10 @@ impl OracleClient {
     /// A commit ID above `above` for a change of the catalog, reported in every later answer.
     pub async fn catalog_commit_id(&self, above: TxnId) -> Result<CommitIds> {
         let ask = Ask { catalog: true, confirm: true, ..Ask::default() };
-        let mut got = self.ask(ask).await?;
+        let mut got = self.ask_alone(ask).await?;
         if got.first_commit <= above {
             self.advance_to(above).await?;
-            got = self.ask(ask).await?;
+            got = self.ask_alone(ask).await?;
         }
         Ok(CommitIds { commit_id: got.first_commit, catalog_id: got.catalog_id })
     }
@@ -311,7 +311,20 @@ impl OracleClient {
     /// Makes every ID handed out later larger than `above`.
     pub async fn advance_to(&self, above: TxnId) -> Result<()> {
         let ask = Ask { above: Some(above), confirm: true, ..Ask::default() };
-        self.ask(ask).await.map(drop)
+        self.ask_alone(ask).await.map(drop)
+    }
+
+    /// Sends a request that shares no queue. A task does so: on the oracle's node the request may run a round of confirmation for the
+    /// whole cluster, and an embedded caller may stop polling its statement.
+    async fn ask_alone(&self, ask: Ask) -> Result<Allocation> {
+        let (client, (sender, answer)) = (self.clone(), oneshot::channel());
+        self.shared.caller.tasks().spawn(async move { drop(sender.send(client.ask(ask).await)) });
+        self.answered(answer).await
+    }
+
+    async fn answered(&self, answer: oneshot::Receiver<Result<Allocation>>) -> Result<Allocation> {
+        let answer = waiting(answer, || self.shared.caller.wait_for_leader());
+        answer.await.unwrap_or(Err(Error::Unavailable(Some(ORACLE_RANGE))))
     }
 
     /// Sends a request, and completes the leadership check if the oracle left that to this node.
@@ -334,8 +347,7 @@ impl OracleClient {
         if let Some(allocation) = self.service().serve_now(&ask_for(std::iter::once(want))) {
             return Ok(allocation);
         }
-        let answer = waiting(self.enqueue(want), || self.shared.caller.wait_for_leader());
-        answer.await.unwrap_or(Err(Error::Unavailable(Some(ORACLE_RANGE))))
+        self.answered(self.enqueue(want)).await
     }
 
     fn enqueue(&self, want: Want) -> oneshot::Receiver<Result<Allocation>> {

@@ -101,7 +101,7 @@ impl Confirming {
     }
 
     /// Whether enough voters are still in the term of `view` to prove that no later leader was elected before this
-    /// call.
+    /// call. Other requests wait for this one, so it must be polled until it ends or is dropped.
     pub async fn outlived(&self, view: &ReplicaView) -> bool {
         if self.prompt.lock().iter().any(|voter| self.peers.wait_for(*voter) == Wait::Idle) {
             return self.ask_voters(view).await;

@@ -98,3 +98,13 @@ pub(super) async fn requests_share_a_round_that_begins_after_they_have_arrived()
     assert!(waits.iter().all(|wait| *wait >= UNDER_WAY), "a voter answered before the request arrived: {waits:?}");
     assert_eq!(world.count_calls([kind::TERM]), [2]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_caller_that_is_not_polled_holds_up_no_round() {
+    let world = World::new(35, 3).await;
+    let oracle = world.clients.iter().map(crate::Client::oracle).find(|oracle| oracle.service().leads()).unwrap();
+    world.delay_terms(Duration::from_millis(10));
+    let mut paused = std::pin::pin!(oracle.read_id_at(0));
+    assert!(world.runtime.timeout(Duration::from_millis(1), paused.as_mut()).await.is_none());
+    assert!(matches!(world.runtime.timeout(Duration::from_millis(100), oracle.read_id()).await, Some(Ok(_))));
+}
