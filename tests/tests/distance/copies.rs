@@ -182,6 +182,41 @@ fn the_reads_of_a_copy_are_refreshed() {
 }
 
 #[test]
+fn each_level_reads_a_copy_at_its_snapshot() {
+    shop("", async |regions, mut near, mut far| {
+        let levels = [("READ COMMITTED", "5", ""), ("REPEATABLE READ", "1", ""), ("SERIALIZABLE", "1", "40001")];
+        for (item, (level, seen, end)) in (3..).zip(levels) {
+            far.run(&plain_order(10 + item)).await;
+            far.run(&format!("BEGIN ISOLATION LEVEL {level}; {}; {}", price(1), price(2))).await;
+            assert_eq!(requests(regions, far.run(&price(20))).await, 0, "{level}");
+            near.run(&format!("UPDATE item SET price = 5 WHERE id = {item}")).await;
+            assert_eq!(far.ask(&price(item)).await, seen, "{level}");
+            far.run(&insert_line(20, item)).await;
+            assert_eq!(far.ask("COMMIT").await, end, "{level}");
+        }
+    });
+}
+
+#[test]
+fn a_copy_stays_exact_over_a_split_and_a_new_leader() {
+    shop("", async |regions, mut near, mut far| {
+        near.run("SELECT quorate.set_cluster_setting('preferred_locality', 'auto')").await;
+        for (item, new_leader) in [(4, Some(3)), (5, Some(2)), (6, Some(1)), (17, None)] {
+            far.run(&plain_order(100 + item)).await;
+            far.run(&format!("BEGIN; {}; {}; {}", price(1), price(2), insert_line(200, item))).await;
+            match new_leader {
+                Some(node) => regions.hand_over(TENANT + 1, node).await,
+                None => near.run("ALTER TABLE item SPLIT AT VALUES (15)").await,
+            }
+            near.run(&format!("UPDATE item SET price = 5 WHERE id = {item}")).await;
+            assert_eq!([far.ask(&price(item)).await, far.ask("COMMIT").await], ["1", "40001"], "{item}");
+            far.run(&format!("BEGIN; {}; {}", price(1), price(2))).await;
+            assert_eq!([far.ask(&price(item)).await, far.ask("COMMIT").await], ["5", ""], "{item}");
+        }
+    });
+}
+
+#[test]
 fn the_leader_checks_the_locks_that_reads_of_a_copy_imply() {
     let commit = |bug| {
         shop(bug, async |_, mut near, mut far| {

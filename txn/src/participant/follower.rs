@@ -23,9 +23,9 @@ use crate::mvcc::{Looked, Versions};
 use crate::{ReadSpan, TxnId};
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
-use quorate_storage::range::local::{self, LocalState};
-use quorate_storage::{CATALOG_RANGE, Error, RangeId, Span};
-use std::sync::Arc;
+use quorate_storage::range::local::{self, Position};
+use quorate_storage::{CATALOG_RANGE, Error, RangeId, ReplicaId, Span};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// Maximum spans that a promise lists. A range with more writes in flight declines.
@@ -41,6 +41,23 @@ pub(super) struct Whole {
     /// The greatest of them.
     pub promised: TxnId,
     declines_until: Option<Instant>,
+}
+
+/// A promise at the node that reads under it.
+#[derive(Debug)]
+pub(crate) struct HeldPromise {
+    pub promise: RangePromise,
+    /// The replica that was found to have all that the promise names. Later reads check it only after their look.
+    replica: OnceLock<Identity>,
+}
+
+/// A replica and its initial position. An image or a removal first deletes the descriptor, and an image ends with another position.
+type Identity = (Option<ReplicaId>, Position);
+
+impl From<RangePromise> for HeldPromise {
+    fn from(promise: RangePromise) -> HeldPromise {
+        HeldPromise { promise, replica: OnceLock::new() }
+    }
 }
 
 impl State {
@@ -115,7 +132,7 @@ impl Participants {
     pub(crate) fn read_replica(
         &self,
         range: RangeId,
-        promise: &RangePromise,
+        promise: &HeldPromise,
         reads: &[Read],
         at: TxnId,
     ) -> Option<Vec<ReadResult>> {
@@ -127,7 +144,7 @@ impl Participants {
     pub(crate) fn refresh_replica(
         &self,
         range: RangeId,
-        promise: &RangePromise,
+        promise: &HeldPromise,
         reads: &[ReadSpan],
         (from, to): (TxnId, TxnId),
     ) -> Option<bool> {
@@ -152,23 +169,23 @@ impl Participants {
     fn with_replica<T>(
         &self,
         range: RangeId,
-        promise: &RangePromise,
+        HeldPromise { promise, replica }: &HeldPromise,
         oldest: TxnId,
         look: impl FnOnce(Versions<'_>) -> Result<T, Error>,
     ) -> Option<T> {
         let engine = self.parts.engine.as_ref();
-        // An image or a removal first deletes the descriptor, and an image ends with another initial position.
-        let identity =
-            |state: &LocalState| (state.replica, state.initial, state.descriptor.as_ref().map(|it| it.generation));
+        let caught_up = || -> Result<Option<Identity>, Error> {
+            let state = local::load(engine, range)?;
+            let lags = state.applied.index < promise.applied.0 && !planted("follower-reads-early");
+            let is_promised = state.descriptor.is_some_and(|descriptor| descriptor.generation == promise.generation);
+            Ok((is_promised && !lags).then_some((state.replica, state.initial)))
+        };
         let checked = || -> Result<Option<T>, Error> {
-            let before = local::load(engine, range)?;
-            let lags = before.applied.index < promise.applied.0 && !planted("follower-reads-early");
-            if lags || identity(&before).2 != Some(promise.generation) {
-                return Ok(None);
-            }
+            let Some(before) = replica.get().map_or_else(caught_up, |known| Ok(Some(*known)))? else { return Ok(None) };
+            replica.get_or_init(|| before);
             let found = look(Versions::new(engine, None))?;
             let is_kept = stored_floor(engine, range, HISTORY_FLOOR)? <= oldest || planted("follower-reads-collected");
-            Ok((is_kept && identity(&local::load(engine, range)?) == identity(&before)).then_some(found))
+            Ok((is_kept && caught_up()? == Some(before)).then_some(found))
         };
         checked().map_err(|error| self.parts.store.read_failed(range, error)).ok()?
     }

@@ -107,6 +107,7 @@ mod wait;
 
 pub(crate) use absorb::Neighbours;
 pub(crate) use atomic::{Atomic, commit_atomically};
+pub(crate) use follower::HeldPromise;
 pub use gateways::{Alive, Gateways};
 pub use horizon::HOLD_LIMIT;
 pub(crate) use reduce::SHORT_WORK;

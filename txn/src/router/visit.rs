@@ -9,6 +9,7 @@
 use super::{Route, Router, Server};
 use crate::api::{RangePromise, RangeRequest, Read, ReadResult, Reply, Request};
 use crate::oracle::{Reading, Witness};
+use crate::participant::HeldPromise;
 use crate::service::{MOST_BYTES, kind};
 use crate::{ReadSpan, TxnId};
 use bincode::{Decode, Encode};
@@ -61,7 +62,7 @@ pub struct Visited {
 /// The newest promise of a range that a gateway has got.
 #[derive(Debug)]
 pub(super) struct Kept {
-    promise: Arc<RangePromise>,
+    held: Arc<HeldPromise>,
     /// A read has waited in vain for the replica to catch up.
     is_late: bool,
 }
@@ -125,8 +126,8 @@ impl Router {
             self.store().try_send(Event::Committed { range, position: Position { index, term } });
         }
         let mut promises = self.promises.lock();
-        if promises.get(&range).is_none_or(|kept| kept.promise.at <= promise.at) {
-            promises.insert(range, Kept { promise: Arc::new(promise), is_late: false });
+        if promises.get(&range).is_none_or(|kept| kept.held.promise.at <= promise.at) {
+            promises.insert(range, Kept { held: Arc::new(promise.into()), is_late: false });
         }
     }
 
@@ -137,8 +138,8 @@ impl Router {
 
     /// Whether this node has a promise of the range that reaches `at`.
     pub(crate) fn is_promised(&self, route: &Route, at: TxnId) -> bool {
-        let reaches = |Kept { promise, is_late }: &Kept| {
-            !is_late && promise.generation == route.descriptor.generation && promise.reaches(at)
+        let reaches = |Kept { held, is_late }: &Kept| {
+            !is_late && held.promise.generation == route.descriptor.generation && held.promise.reaches(at)
         };
         self.promises.lock().get(&route.descriptor.id).is_some_and(reaches)
     }
@@ -166,9 +167,10 @@ impl Router {
         route: &Route,
         at: TxnId,
         is_asked: &(dyn Fn(&Span) -> bool + Sync),
-    ) -> Option<Arc<RangePromise>> {
+    ) -> Option<Arc<HeldPromise>> {
         let range = route.descriptor.id;
-        let (promise, is_late) = self.promises.lock().get(&range).map(|kept| (kept.promise.clone(), kept.is_late))?;
+        let (held, is_late) = self.promises.lock().get(&range).map(|kept| (kept.held.clone(), kept.is_late))?;
+        let promise = &held.promise;
         if promise.generation != route.descriptor.generation || !promise.covers(at, is_asked) {
             return None;
         }
@@ -177,9 +179,9 @@ impl Router {
             self.runtime().sleep(CATCHING_UP.1).await;
         }
         if !is_late && lags() {
-            self.promises.lock().entry(range).and_modify(|kept| kept.is_late |= Arc::ptr_eq(&kept.promise, &promise));
+            self.promises.lock().entry(range).and_modify(|kept| kept.is_late |= Arc::ptr_eq(&kept.held, &held));
             route.copy.lock().lagged(self.runtime().now());
         }
-        Some(promise)
+        Some(held)
     }
 }
