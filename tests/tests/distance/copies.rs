@@ -188,7 +188,9 @@ fn each_level_reads_a_copy_at_its_snapshot() {
         for (item, (level, seen, end)) in (3..).zip(levels) {
             far.run(&plain_order(10 + item)).await;
             far.run(&format!("BEGIN ISOLATION LEVEL {level}; {}; {}", price(1), price(2))).await;
-            assert_eq!(requests(regions, far.run(&price(20))).await, 0, "{level}");
+            // A statement that needs a new S sends its read along.
+            let asked = requests(regions, far.run(&price(20))).await;
+            assert_eq!(asked, u64::from(level == "READ COMMITTED"), "{level}");
             near.run(&format!("UPDATE item SET price = 5 WHERE id = {item}")).await;
             assert_eq!(far.ask(&price(item)).await, seen, "{level}");
             far.run(&insert_line(20, item)).await;
