@@ -6,8 +6,9 @@ use std::fmt;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const RANGES: &str = "SELECT range_id, format('r%s from %s: leader %s, voters %s, learners %s', \
-    range_id, start_key, lease_holder, replicas, learners) FROM quorate.ranges";
+/// Earlier releases lack the column `copies`.
+const RANGES: &str = "SELECT range_id, format('r%s from %s: leader %s, voters %s, learners %s, copies %s', \
+    range_id, start_key, lease_holder, replicas, learners, to_jsonb(r) -> 'copies') FROM quorate.ranges AS r";
 /// The time between two looks.
 const PERIOD: Duration = Duration::from_secs(1);
 

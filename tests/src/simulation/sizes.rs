@@ -10,13 +10,14 @@
 use super::{Nodes, Plan, World};
 use quorate_bench::scale::{COUNTS, Clients, Cost, Meter, Placement, Setup, Workload};
 use quorate_bench::target::{Target, TargetError};
+use quorate_bench::tpcc::Layout;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
 
 /// Without a move for this long, the cluster is at rest. At a slow pace, a leader samples a range for half a minute before it cuts.
-const CALM: Duration = Duration::from_secs(35);
+const CALM: Duration = Duration::from_secs(40);
 const LIMIT: Duration = Duration::from_secs(300);
 /// The time over which the idle cost is taken, and that in which the queues fill once the pauses have ended.
 const IDLE: Duration = Duration::from_secs(2);
@@ -79,6 +80,10 @@ impl Trial {
         let clocks = move || (1..=nodes as u64).map(|node| Some(ledger.busy_time(node)?.as_secs_f64())).collect();
         let mut meter = Meter::new(target.connect(0).await?, nodes, Some(Box::new(clocks)));
         let idle = meter.idle(IDLE).await?;
+        // Small tables would share one range, and hide that orders cross the cuts between tables of full size.
+        if self.setup.workload == Workload::Orders(Layout::Plain) && nodes > 3 {
+            target.connect(0).await?.batch("SELECT quorate.set_cluster_setting('range_size', '1MB')").await?;
+        }
         self.setup.load(&target, Arc::default()).await?;
 
         let mut placement = Placement::watch(target.connect(0).await?).await?;
