@@ -151,7 +151,7 @@ mod tests {
         assert_eq!(sample(100, 3).len(), 100);
         assert!((MOST.0 / 3..MOST.0).contains(&sample(20_000, 1).len()));
         let long = sample(1_000, 100);
-        assert!((MOST.1 / 3..MOST.1).contains(&long.iter().map(Footprint::size).sum()));
+        assert!((MOST.1 / 3..MOST.1).contains(&long.iter().map(Footprint::size).sum::<usize>()));
         assert!(long.iter().all(|it| (it.requests, it.reads.len()) == (100, KEPT.0)));
     }
 }

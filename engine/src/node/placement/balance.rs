@@ -35,8 +35,8 @@ const ORACLE: (u64, u64) = (6, 1);
 
 /// Loads are balanced once the warm ranges together have this many times the rate of one.
 const WORTHWHILE: u64 = 5;
-/// The fraction (1/n) of the level by which a move must lower the greater of two loads, since rates vary.
-const MARGIN: u64 = 16;
+/// The fractions (1/n) of the level and of the moved cost by which a move must lower the greater of two loads, since rates vary.
+const MARGIN: (u64, u64) = (16, 3);
 /// A range is divided into pieces of this fraction (1/n) of the level, and into so many at most.
 const PIECES: (u64, u64) = (6, 32);
 
@@ -292,7 +292,7 @@ impl<'a> Scales<'a> {
             return None;
         }
         let (is_heavy, leads) = (strains.is_heavy(node, load), node == range.leader);
-        let bound = if is_heavy { load } else { level - level / MARGIN };
+        let bound = if is_heavy { load } else { level - level / TOLERANCE / 2 };
         let takers = || {
             let lighter = self.open.iter().take_while(move |(load, _)| *load < bound);
             let takers = lighter.filter(move |(load, to)| is_heavy || strains.is_light(*to, *load)).map(|(_, to)| *to);
@@ -310,19 +310,20 @@ impl<'a> Scales<'a> {
         });
         // A transfer copies nothing, so it counts double. Among equal swaps, that of a follower needs one transfer less.
         let rank = |goal: Goal| {
-            let gain =
-                self.gain(item, goal, load.saturating_sub(level / MARGIN))? * if goal.swap.is_none() { 2 } else { 1 };
+            let gain = self.gain(item, goal, node, level)? * if goal.swap.is_none() { 2 } else { 1 };
             Some(((gain, goal.swap.is_none_or(|swap| swap.from != range.leader)), goal))
         };
         swaps.chain(transfer).filter_map(rank).max_by_key(|(rank, _)| *rank).map(|(_, goal)| goal)
     }
 
-    /// By how much a goal lowers the sum of the squared loads; `None` unless the nodes that gain stay within `most`.
-    fn gain(&self, item: &Item, goal: Goal, most: u64) -> Option<u128> {
+    /// By how much a goal lowers the sum of the squared loads; `None` unless the nodes that gain stay clearly below `source`.
+    fn gain(&self, item: &Item, goal: Goal, source: NodeId, level: u64) -> Option<u128> {
         let after = self.after(item, goal);
         let peak = after.iter().filter(|(node, load)| **load > self.load(**node)).map(|(_, load)| *load).max()?;
         let before: u128 = after.keys().map(|node| u128::from(self.load(*node)).pow(2)).sum();
         let gain = before.checked_sub(after.values().map(|load| u128::from(*load).pow(2)).sum())?;
-        (gain > 0 && peak <= most).then_some(gain)
+        let moved = self.load(source).saturating_sub(*after.get(&source)?);
+        let margin = (level / MARGIN.0).max(moved / MARGIN.1);
+        (gain > 0 && peak + margin <= self.load(source)).then_some(gain)
     }
 }

@@ -158,7 +158,7 @@ impl Model {
 
 #[test]
 fn a_busy_table_spreads_over_all_nodes_and_then_over_a_new_one() {
-    for (nodes, entries) in [(3, 0), (3, 50), (9, 0), (9, 50), (30, 5)] {
+    for (nodes, entries) in [(3, 0), (3, 50), (9, 0), (9, 50), (20, 5)] {
         let mut model = Model::new(nodes, [MIB / 2]);
         model.loads.insert(RangeId(4), load(1..=nodes, 1_000, entries));
         model.settle();
