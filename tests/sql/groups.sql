@@ -76,8 +76,7 @@ DELETE 1
 
 UNDO LAST TRANSACTION
 ----
-ERROR 42601: syntax error at end of input
-POSITION: 17
+UNDO 2
 
 TRUNCATE b_1
 ----
@@ -107,8 +106,15 @@ SELECT 2
 
 SELECT table_name, op, key, new FROM quorate.changes(after => :id) WHERE op <> 'alter' AND table_name <> 'c_2' ORDER BY commit_id, table_name, op
 ----
-ERROR 42P02: there is no parameter :id
-POSITION: 54
+table_name | op | key | new
+a_2 | update | {"id": 1, "tenant": 2} | {"id": 1, "note": "z", "tenant": 2}
+a_2 | update | {"id": 1, "tenant": 2} | {"id": 1, "note": "y", "tenant": 2}
+b_1 | truncate | NULL | NULL
+b_1 | truncate | NULL | NULL
+b_2 | insert | {"id": 1, "tenant": 2} | {"id": 1, "tenant": 2}
+b_2 | truncate | NULL | NULL
+b_rest | truncate | NULL | NULL
+SELECT 7
 
 SELECT * FROM b AS OF SYSTEM TIME :id ORDER BY tenant
 ----
@@ -124,7 +130,7 @@ NOTICE: partition "b_1" is restored as a table by itself
 SELECT *, (SELECT count(*) FROM c_2) FROM b_1_then
 ----
 id | tenant | count
-1 | 1 | 0
+1 | 1 | 1
 SELECT 1
 
 TABLE pieces

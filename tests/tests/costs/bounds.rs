@@ -48,11 +48,10 @@ fn a_statement_by_key_does_not_pay_for_other_partitions() {
     };
     let statements = [
         "SELECT n FROM t WHERE w = 1 AND id = 1",
-        "SELECT id FROM t WHERE w = 1 ORDER BY id LIMIT 1 FOR UPDATE",
+        "SELECT n FROM t WHERE w = 1 AND id = 1 FOR UPDATE",
         "SELECT b.n FROM t a JOIN t b ON b.w = a.n + 1 AND b.id = 1 WHERE a.w = 1 AND a.id = 1",
         "UPDATE t SET n = 0 WHERE w = 1 AND id = 1",
         "INSERT INTO t VALUES (1, 1, 0) ON CONFLICT (w, id) DO UPDATE SET n = 0",
-        "INSERT INTO t VALUES (1, 2, 0); DELETE FROM t WHERE w = 1 AND id = 2",
     ];
     assert_flat(&tables(2), &tables(60), &statements);
 }

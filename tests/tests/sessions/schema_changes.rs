@@ -47,7 +47,7 @@ fn a_statement_that_reaches_a_partition_after_its_change_begins_anew() {
             changer.run("CREATE INDEX ON p1 (n)").await;
             quick.run(&format!("{READ_COMMITTED}; INSERT INTO p VALUES (1); COMMIT")).await;
         };
-        tokio::join!(slow.run("INSERT INTO p SELECT 1 FROM pg_sleep(5)"), change);
+        tokio::join!(slow.run("INSERT INTO p SELECT k FROM generate_series(1, 1) k, pg_sleep(5)"), change);
         (slow.code("COMMIT").await, changer.number("SELECT count(*) FROM p1 WHERE n = 1").await)
     };
     let ends = ["opened-gate-unchecked", ""].map(|bug| scene(bug, play));

@@ -199,7 +199,11 @@ fn add_rules(uses: &mut Uses, rules: &WriteRules, with_partitions: bool) {
     add_keys(uses, rules);
     let Some(routing) = &rules.routing else { return };
     for leaf in &routing.leaves {
-        if leaf.is_sole { add_rules(uses, &leaf.rules, false) } else { add_keys(uses, &leaf.rules) }
+        if leaf.is_sole && !planted("partition-unrelied") {
+            add_rules(uses, &leaf.rules, false)
+        } else {
+            add_keys(uses, &leaf.rules)
+        }
     }
     if !with_partitions {
         return;
