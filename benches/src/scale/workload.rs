@@ -1,5 +1,6 @@
 //! The tables and the transactions whose capacity is measured.
 
+use super::Placement;
 use crate::target::{Cell, Connection, Isolation, Param, Statement, Target, TargetError};
 use crate::tpcc::random::Random;
 use crate::tpcc::transactions::{Input, Line, Run, other};
@@ -7,12 +8,17 @@ use crate::tpcc::{self, Layout, Options, Progress, Size};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 static READ: Statement = Statement { id: 0, sql: "SELECT note FROM sale WHERE id = $1" };
 static UPDATE: Statement = Statement { id: 1, sql: "UPDATE sale SET amount = amount + 1 WHERE id = $1" };
 /// The rows of `sale` at full size, and those that one statement loads.
 const SALES: (i64, i64) = (4_000_000, 20_000);
 const ORDER_LINES: usize = 10;
+/// The size in MiB above which a cluster of more than three nodes splits a range.
+const RANGE_SIZE: i64 = 64;
+/// The time without a split after which loaded tables count as cut, and the longest wait for that.
+const CUTTING: (Duration, Duration) = (Duration::from_secs(8), Duration::from_secs(60));
 
 /// One kind of transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,6 +91,24 @@ impl Setup {
         let size = Size { items: self.items, customers: self.customers };
         tpcc::load_sized(target.clone(), &options, layout, size, progress).await?;
         tpcc::analyze(target.as_ref()).await
+    }
+
+    /// Lets the cluster cut shrunk plain tables as it would those of full size. They would otherwise share one range, and hide that
+    /// orders cross the cuts. This changes `range_size` for a while, so it is only for the benchmark's own clusters.
+    ///
+    /// # Errors
+    /// Those of the target.
+    pub async fn cut_as_if_full(&self, target: &dyn Target) -> Result<(), TargetError> {
+        let size = (RANGE_SIZE * self.items / Size::SPECIFIED.items).max(1);
+        if self.workload != Workload::Orders(Layout::Plain) || self.nodes <= 3 || size >= RANGE_SIZE {
+            return Ok(());
+        }
+        let set = |size: &str| format!("SELECT quorate.set_cluster_setting('range_size', '{size}')");
+        let mut connection = target.connect(0).await?;
+        connection.batch(&set(&format!("{size}MB"))).await?;
+        Placement::watch(target.connect(0).await?).await?.rest(CUTTING.0, CUTTING.1, |_| ()).await?;
+        // The load does not shrink with the tables: its new rows and versions would split such ranges for ever.
+        connection.batch(&set("auto")).await
     }
 
     async fn load_sales(&self, connection: &mut dyn Connection, progress: &Progress) -> Result<(), TargetError> {

@@ -10,7 +10,6 @@
 use super::{Nodes, Plan, World};
 use quorate_bench::scale::{COUNTS, Clients, Cost, Meter, Placement, Setup, Workload};
 use quorate_bench::target::{Target, TargetError};
-use quorate_bench::tpcc::Layout;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -80,11 +79,8 @@ impl Trial {
         let clocks = move || (1..=nodes as u64).map(|node| Some(ledger.busy_time(node)?.as_secs_f64())).collect();
         let mut meter = Meter::new(target.connect(0).await?, nodes, Some(Box::new(clocks)));
         let idle = meter.idle(IDLE).await?;
-        // Small tables would share one range, and hide that orders cross the cuts between tables of full size.
-        if self.setup.workload == Workload::Orders(Layout::Plain) && nodes > 3 {
-            target.connect(0).await?.batch("SELECT quorate.set_cluster_setting('range_size', '1MB')").await?;
-        }
         self.setup.load(&target, Arc::default()).await?;
+        self.setup.cut_as_if_full(target.as_ref()).await?;
 
         let mut placement = Placement::watch(target.connect(0).await?).await?;
         let mut clients = Clients::start(&target, self.setup, self.pause());

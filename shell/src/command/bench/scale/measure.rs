@@ -86,10 +86,14 @@ impl Measurement<'_> {
 
     async fn measure(&self, target: &Arc<dyn Target>, clocks: Option<CpuClocks>) -> Result<Measured, TargetError> {
         let ScaleArgs { duration, runs, calm, settle, .. } = *self.args;
+        let is_own = clocks.is_some();
         self.tell("measuring the idle cost");
         let mut meter = Meter::new(target.connect(0).await?, self.setup.nodes, clocks);
         let idle = meter.idle(duration).await?;
         self.load(target).await?;
+        if is_own {
+            self.setup.cut_as_if_full(target.as_ref()).await?;
+        }
         let mut placement = Placement::watch(target.connect(0).await?).await?;
         let mut clients = Clients::start(target, self.setup, Duration::ZERO);
         let committed = clients.committed();

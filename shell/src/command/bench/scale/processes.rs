@@ -3,9 +3,8 @@
 use super::super::steps::failure;
 use super::measure::Measurement;
 use crate::exit::{Exit, Failure};
-use quorate_bench::scale::{CpuClocks, Workload};
+use quorate_bench::scale::CpuClocks;
 use quorate_bench::target::{Postgres, Protocol, Target};
-use quorate_bench::tpcc::Layout;
 use std::fs::{File, read_to_string};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -18,8 +17,6 @@ use tokio::time::{sleep, timeout};
 const FORMING: (Duration, Duration) = (Duration::from_secs(300), Duration::from_millis(50));
 /// By default each node would take the memory of the whole machine.
 const MEMORY: &str = "700MiB";
-/// The size in MiB above which a cluster of more than three nodes splits a range.
-const RANGE_SIZE: u32 = 64;
 
 /// Running nodes. Dropping them kills them, and removes their data.
 pub(super) struct Processes {
@@ -50,11 +47,6 @@ impl Processes {
         measurement.tell("waiting for the replicas");
         while nodes >= 3 && self.ask("SELECT bool_and(cardinality(replicas) >= 3) FROM quorate.ranges").await? != "t" {
             sleep(FORMING.1).await;
-        }
-        // Small tables would share one range, and hide that orders cross the cuts between tables of full size.
-        if measurement.setup.workload == Workload::Orders(Layout::Plain) && nodes > 3 && measurement.args.shrink > 1 {
-            let size = (RANGE_SIZE / measurement.args.shrink).max(1);
-            self.ask(&format!("SELECT quorate.set_cluster_setting('range_size', '{size}MB')")).await?;
         }
         Ok(())
     }
