@@ -3,7 +3,7 @@
 //! ```text
 //!   around a lookup table   it is much read from several nodes and hardly written      made at once, so that it can be copied
 //!   between groups          both are warm, and they do not have the same main caller   made at once, so that each can go to its caller
-//!   between callers         a run of keys is one node's, and the next run another's    likewise
+//!   between callers         a run of keys stays one node's, and the next another's     likewise
 //!   at even steps of work   the rest                                                   made when the planner asks for them
 //! ```
 //! A commit in two ranges costs several times one in a single range. So the writes of a transaction are a bond that a cut should
@@ -222,7 +222,7 @@ impl<'a> Study<'a> {
             let (length, votes) = first_run(rest);
             let run;
             (run, rest) = rest.split_at(length);
-            if votes < RUN_VOTES.0 || (length as u64) < self.warm {
+            if votes < RUN_VOTES.0 || (length as u64) < self.warm || !is_stationary(run) {
                 continue;
             }
             let first = &run[0];
@@ -335,6 +335,19 @@ fn first_run(touches: &[Touch]) -> (usize, i64) {
         }
     }
     best
+}
+
+/// Whether the older and the newer half of a run's transactions use the same keys. Each node passes through its own block of a sequence,
+/// and cuts between such blocks would only leave idle ranges behind, without end.
+fn is_stationary(run: &[Touch]) -> bool {
+    let mut places = Vec::from_iter(run.iter().map(|touch| touch.transaction));
+    places.sort_unstable();
+    let middle = places[places.len() / 2];
+    let quartiles = |is_older: bool| {
+        let keys = Vec::from_iter(run.iter().filter(|it| (it.transaction < middle) == is_older).map(|it| it.key));
+        keys.get(keys.len() / 4).copied().zip(keys.get(3 * keys.len() / 4).copied())
+    };
+    quartiles(true).zip(quartiles(false)).is_some_and(|(older, newer)| older.0 <= newer.1 && newer.0 <= older.1)
 }
 
 /// Whether a cut divides the older and the newer half of the sample alike, with `passed` of their work before it. One through

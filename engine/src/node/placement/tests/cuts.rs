@@ -94,6 +94,20 @@ fn a_table_is_cut_where_its_caller_changes() {
 }
 
 #[test]
+fn no_cut_parts_the_blocks_that_nodes_take_of_a_sequence() {
+    for block in [50, 100, 400] {
+        let cuts = cuts(|number, any| {
+            let (gateway, count) = (number % 3, number / 3);
+            let id = (count / block * 3 + gateway) * block + count % block;
+            transaction(gateway, vec![], vec![key(7, 1, &[id, any()])])
+        });
+        assert!(cuts.due.is_empty(), "blocks of {block}: {cuts:?}");
+    }
+    let counters = cuts(|number, _| transaction(number % 2, vec![], vec![row(7, number % 2)]));
+    assert_eq!(counters.due, [row(7, 1)]);
+}
+
+#[test]
 fn a_lookup_table_gets_its_own_range_unless_that_divides_commits() {
     let due = |written: &'static [u32], commits_alone| {
         let order = |_, any: &mut dyn FnMut() -> u16| {
