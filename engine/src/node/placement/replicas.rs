@@ -8,6 +8,7 @@
 //!   too few replicas                                   add a learner
 //!   too few voters                                     promote learners, as many as make an odd number: 1 ─► 3 ─► 5
 //!   too many voters                                    remove the worst placed ones
+//!   several learners too many (former copies)          remove the worst placed one
 //!   a learner beside enough voters (a move)            it replaces the worst placed replica, which may be itself
 //!   a goal of the balance of load                      add a learner at its node, which begins a move
 //!   nothing of this, and a better node                 add a learner there, which begins a move
@@ -161,7 +162,9 @@ impl<'a> Planner<'a> {
         if let Some(useless) = learners.iter().find(|learner| self.is_useless(range, **learner, has_surplus)) {
             return Some(range.change([Remove(*useless)]));
         }
-        let ready = survey.live(learners);
+        let (mut ready, sound) = (survey.live(learners), survey.sound_voters(range));
+        // Former copies lie wherever their readers are, and the first learner is the one to be promoted.
+        ready.indirect_sort_by_key(|learner| (survey.overlap(*learner, &sound), *learner));
         if let Some(order) = self.repair_damage(range, &voters, ready.first().copied()) {
             return Some(order);
         }
@@ -181,6 +184,12 @@ impl<'a> Planner<'a> {
         let wanted = self.voters_to_keep(kept.len(), lost.len());
         if voters.len() > wanted {
             return self.shrink(range, voters, wanted);
+        }
+        // With several learners too many, the worst placed voter may lie in another domain than the learner that would replace it.
+        if staying.len() > self.copies + 1 && ready.len() > 1 {
+            let going = self.worst_of(range, &ready, &staying)?;
+            self.discount(range, going);
+            return Some(range.change([Remove(going)]));
         }
         self.finish_move(range, &staying, *ready.first().filter(|_| has_surplus)?)
     }

@@ -229,6 +229,35 @@ fn replicas_spread_over_zones_and_are_even_inside_each() {
 }
 
 #[test]
+fn former_copies_bring_no_two_voters_into_one_zone() {
+    for lost in [None, Some(3)] {
+        let mut cluster = founded([0]);
+        let join = |cluster: &mut Survey, node: u64, zone: char| {
+            cluster.nodes.insert(NodeId(node), (NodeState::Live, format!("zone={zone}").parse().unwrap()));
+        };
+        (1..).zip("abc".chars()).for_each(|(node, zone)| join(&mut cluster, node, zone));
+        cluster.settle();
+        for (node, zone) in (4..).zip("abbc".chars()) {
+            join(&mut cluster, node, zone);
+            let order = cluster.ranges[3].change([ReplicaChange::AddLearner(NodeId(node))]);
+            cluster.obey(order, &mut Effort::default(), &mut BTreeSet::new());
+        }
+        if let Some(lost) = lost {
+            cluster.nodes.get_mut(&NodeId(lost)).unwrap().0 = NodeState::Dead;
+        }
+        for _ in 0..10 {
+            for order in cluster.steps().into_iter().flatten() {
+                cluster.obey(order, &mut Effort::default(), &mut BTreeSet::new());
+            }
+            let voters = cluster.ranges[3].voters();
+            assert!(voters.iter().all(|voter| cluster.overlap(*voter, &voters) == 0), "{voters:?}");
+        }
+        cluster.settle();
+        assert_eq!(cluster.shape(), [3, 0]);
+    }
+}
+
+#[test]
 fn leaders_follow_callers_then_counts_and_leave_a_draining_node() {
     let mut cluster = founded([0; 6]);
     cluster.grow_to(3);
