@@ -62,18 +62,6 @@ impl Client {
         *self.shared.groups.lock() = Some((group_of, usize::try_from(size).unwrap_or(usize::MAX)));
     }
 
-    /// Like [`split_keys`], but a key in a group gives way to that group's start, unless the group alone is too large.
-    fn split_keys(&self, blocks: &[(&[u8], usize)]) -> Vec<Vec<u8>> {
-        let (group_of, size) = self.shared.groups.lock().unwrap_or((|_| None, usize::MAX));
-        let start_of = |key: &[u8]| group_of(key).map(|(start, _)| start);
-        let outer = split_keys(blocks, self.range_size()).into_iter();
-        let mut keys = BTreeSet::from_iter(outer.map(|key| start_of(key).unwrap_or_else(|| key.to_vec())));
-        for group in blocks.chunk_by(|one, other| start_of(one.0).is_some_and(|it| Some(it) == start_of(other.0))) {
-            keys.extend(split_keys(group, size).into_iter().map(<[u8]>::to_vec));
-        }
-        Vec::from_iter(keys)
-    }
-
     fn range_size(&self) -> usize {
         usize::try_from(self.shared.range_size.load(Ordering::Relaxed)).unwrap_or(usize::MAX)
     }
@@ -129,13 +117,14 @@ impl Transaction {
         let (router, sizes, mut keys) = (self.client.router(), self.overlay.spilled.sizes(), Vec::new());
         let has_many_locks =
             self.memory.locked_rows() > MOST_MOVED_LOCKS || self.memory.locked_bytes() > MOST_MOVED_KEY_BYTES;
+        let groups = self.client.shared.groups.lock().unwrap_or((|_| None, usize::MAX));
         // The entries of the record lie beyond all ranges.
         let in_ranges = sizes.partition_point(|(key, _)| key.first() < Some(&END_PREFIX));
         let mut rest = if has_many_locks { &[] } else { &sizes[..in_ranges] };
         while let Some((first, _)) = rest.first() {
             let route = router.locate(first).await?;
             let (inside, behind) = rest.split_at(rest.partition_point(|(key, _)| route.descriptor.span.contains(key)));
-            keys.extend(self.client.split_keys(inside));
+            keys.extend(split_between_groups(inside, self.client.range_size(), groups));
             rest = behind;
         }
         // Split from the right, so that each split goes to the existing leader.
@@ -413,6 +402,21 @@ fn split_keys<'a>(blocks: &[(&'a [u8], usize)], range_size: usize) -> Vec<&'a [u
     keys
 }
 
+/// Like [`split_keys`], but a key in a group gives way to that group's start, unless the group alone exceeds `group_size`.
+fn split_between_groups(
+    blocks: &[(&[u8], usize)],
+    range_size: usize,
+    (group_of, group_size): (GroupOf, usize),
+) -> Vec<Vec<u8>> {
+    let start_of = |key: &[u8]| group_of(key).map(|(start, _)| start);
+    let outer = split_keys(blocks, range_size).into_iter();
+    let mut keys = BTreeSet::from_iter(outer.map(|key| start_of(key).unwrap_or_else(|| key.to_vec())));
+    for group in blocks.chunk_by(|one, other| start_of(one.0).is_some_and(|it| Some(it) == start_of(other.0))) {
+        keys.extend(split_keys(group, group_size).into_iter().map(<[u8]>::to_vec));
+    }
+    Vec::from_iter(keys)
+}
+
 /// Cuts writes into chunks of about [`CHUNK_BYTES`], in order. `record` is the bytes that each intent needs to name its
 /// record.
 fn chunks(writes: impl Iterator<Item = Result<Write>>, record: usize) -> impl Iterator<Item = Result<Vec<Write>>> {
@@ -446,6 +450,15 @@ mod tests {
         assert!(split_keys(&blocks[..64], 64 << 20).is_empty());
         assert!(split_keys(&blocks, 512 << 20).is_empty());
         assert_eq!(split_keys(&blocks[..12], 4 << 20), [[3], [6], [9]]);
+    }
+
+    #[test]
+    fn a_group_is_split_only_above_its_own_size() {
+        let keys: Vec<[u8; 2]> = (0..120).map(|key| [key / 60, key % 60]).collect();
+        let blocks: Vec<(&[u8], usize)> = keys.iter().map(|key| (key.as_slice(), 1)).collect();
+        let second: GroupOf = |key| (key[0] == 1).then(|| (vec![1], vec![2]));
+        assert_eq!(split_between_groups(&blocks, 64, (second, 512)), [vec![0, 40], vec![1]]);
+        assert_eq!(split_between_groups(&blocks, 64, (second, 48)), [vec![0, 40], vec![1], vec![1, 30]]);
     }
 
     #[test]

@@ -44,6 +44,8 @@ struct Finding {
     cuts: Option<Cuts>,
     /// The extents of the writes of some transactions.
     written: Vec<Span>,
+    /// A cut in the middle was refused because of them.
+    stays_whole: bool,
 }
 
 impl Findings {
@@ -53,6 +55,22 @@ impl Findings {
 
     pub(super) fn is_divisible(&self, range: RangeId, generation: u64) -> Option<bool> {
         self.of(range, generation)?.cuts.as_ref().map(Cuts::is_divisible)
+    }
+
+    /// Whether the range is not to be halved, until its sample is replaced or forgotten.
+    pub(super) fn stays_whole(&self, range: RangeId, generation: u64) -> bool {
+        self.of(range, generation).is_some_and(|finding| finding.stays_whole)
+    }
+
+    /// Whether a cut before `key` divides the writes of at most a quarter of the range's writers. One that is written and has no
+    /// sample gets one first.
+    pub(super) fn may_halve(&mut self, range: RangeId, generation: u64, key: &[u8], is_written: bool) -> bool {
+        let Some(finding) = self.found.get_mut(&range).filter(|finding| finding.generation == generation) else {
+            self.asked.extend(is_written.then_some(range));
+            return !is_written;
+        };
+        finding.stays_whole = 4 * finding.written.iter().filter(|it| divides(key, it)).count() > finding.written.len();
+        !finding.stays_whole
     }
 }
 
@@ -137,7 +155,13 @@ impl Inner {
             }
             // The planner must not ask for other cuts while those that are due are being made.
             let cuts = cuts.filter(|_| due.is_empty());
-            let finding = Finding { generation: view.descriptor.generation, at: self.runtime.now(), cuts, written };
+            let finding = Finding {
+                generation: view.descriptor.generation,
+                at: self.runtime.now(),
+                cuts,
+                written,
+                stays_whole: false,
+            };
             self.loads.findings.lock().found.insert(range, finding);
             self.split_at(&view, due, "busy").await;
         }
@@ -175,20 +199,25 @@ impl Inner {
             self.split_at(&view, cuts.for_pieces(pieces), "busy").await;
         }
     }
+}
 
-    /// Whether a cut before `key` would divide the writes of over a quarter of the range's writers; `None` until a sample tells.
-    pub(super) fn divides_writes(&self, view: &ReplicaView, key: &[u8]) -> Option<bool> {
-        let (range, is_written) = (view.descriptor.id, self.loads.of(view.descriptor.id).entries > 0);
-        let mut findings = self.loads.findings.lock();
-        match findings.of(range, view.descriptor.generation) {
-            Some(Finding { written, .. }) => {
-                Some(4 * written.iter().filter(|it| divides(key, it)).count() > written.len())
-            }
-            None if is_written => {
-                findings.asked.insert(range);
-                None
-            }
-            None => Some(false),
-        }
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_range_is_not_halved_through_its_writes() {
+        let (range, mut findings) = (RangeId(4), Findings::default());
+        assert!(findings.may_halve(range, 1, &[5], false) && findings.asked.is_empty());
+        assert!(!findings.may_halve(range, 1, &[5], true) && findings.asked.contains(&range));
+        assert!(!findings.stays_whole(range, 1), "the planner must ask again");
+
+        let written =
+            Vec::from([(1, 2), (1, 6), (3, 8), (7, 9)].map(|(start, end): (u8, u8)| Span::new([start], [end])));
+        let finding = Finding { generation: 1, at: Instant::now(), cuts: None, written, stays_whole: false };
+        findings.found.insert(range, finding);
+        assert!(findings.may_halve(range, 1, &[2], true));
+        assert!(!findings.may_halve(range, 1, &[5], true));
+        assert!(findings.stays_whole(range, 1) && !findings.stays_whole(range, 2));
     }
 }

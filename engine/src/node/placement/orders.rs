@@ -33,7 +33,8 @@ impl Inner {
             let descriptor = Arc::unwrap_or_clone(view.descriptor);
             let (led_for, usage) = usage.remove(&descriptor.id).unwrap_or_default();
             let (bytes, rate) = (self.sizes.bytes(descriptor.id), self.loads.rate(descriptor.id));
-            let is_indivisible = self.sizes.is_indivisible(descriptor.id);
+            let is_indivisible = self.sizes.is_indivisible(descriptor.id)
+                || self.loads.findings.lock().stays_whole(descriptor.id, descriptor.generation);
             LedRange {
                 descriptor,
                 leader: self.id,

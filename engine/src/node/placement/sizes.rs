@@ -158,9 +158,9 @@ pub(crate) async fn run(node: Weak<Inner>) {
     let mut limits = None;
     while let Some(inner) = node.upgrade() {
         let (runtime, began, led) = (inner.runtime.clone(), inner.runtime.now(), inner.led_views());
-        inner.measure(led.iter().filter(|view| !inner.sizes.is_current(view)).cloned().collect()).await;
         let kept = BTreeSet::from_iter(led.iter().map(|view| view.descriptor.id));
         inner.sizes.ranges.lock().retain(|range, _| kept.contains(range));
+        inner.measure(led.iter().filter(|view| !inner.sizes.is_current(view)).cloned().collect()).await;
         let pause = ((runtime.now() - began) * IDLE_FACTOR).clamp(PAUSE, LONGEST_PAUSE);
         inner.split_large(led, &mut limits).await;
         drop(inner);
@@ -227,10 +227,9 @@ impl Inner {
         let limit = self.sizes.bytes(range) / 5 * 4;
         let Some(view) = view.filter(|_| limit > 0) else { return };
         let keys = self.keys_below(&view, limit).await;
-        match keys.first().and_then(|key| self.divides_writes(&view, key)) {
-            Some(false) => self.split_at(&view, keys, "large").await,
-            Some(true) => self.sizes.set_indivisible(range, true),
-            None => {}
+        let is_written = self.loads.of(range).entries > 0;
+        if keys.first().is_some_and(|key| self.loads.findings.lock().may_halve(range, generation, key, is_written)) {
+            self.split_at(&view, keys, "large").await;
         }
     }
 

@@ -66,7 +66,7 @@ pub(crate) struct LedRange {
     pub(crate) leader: NodeId,
     pub(crate) led_for: Duration,
     pub(crate) bytes: u64,
-    /// No key was found to split it at, since it was last written.
+    /// No key was found to split it at since it was last written, or only one that divides the writes of its transactions.
     pub(crate) is_indivisible: bool,
     /// Requests per second.
     pub(crate) rate: u64,
