@@ -231,3 +231,53 @@ SELECT 1
 INSERT INTO v VALUES ('abc', 'x')
 ----
 ERROR 22001: value too long for type character varying(2)
+
+-- One reference gives only the key of the second level, and another that of the first.
+CREATE TABLE two (a int, b int, v int, PRIMARY KEY (a, b)) PARTITION BY LIST (a);
+CREATE TABLE two_1 PARTITION OF two FOR VALUES IN (1) PARTITION BY LIST (b);
+CREATE TABLE two_2 PARTITION OF two FOR VALUES IN (2) PARTITION BY LIST (b);
+CREATE TABLE two_11 PARTITION OF two_1 FOR VALUES IN (1);
+CREATE TABLE two_12 PARTITION OF two_1 FOR VALUES IN (2);
+CREATE TABLE two_21 PARTITION OF two_2 FOR VALUES IN (1);
+CREATE TABLE two_22 PARTITION OF two_2 FOR VALUES IN (2);
+INSERT INTO two VALUES (1, 1, 10), (2, 1, 20)
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+INSERT 0 2
+
+SELECT x.v FROM two x, two y WHERE x.b = 1 AND y.a = 1 AND y.b = 1 AND x.v > y.v FOR UPDATE OF x
+----
+v
+20
+SELECT 1
+
+UPDATE two x SET v = x.v + y.v FROM two y WHERE x.b = 1 AND y.a = 1 AND y.b = 1
+----
+UPDATE 2
+
+UPDATE two SET v = v + (SELECT v FROM two WHERE a = 1 AND b = 1) WHERE b = 1
+----
+UPDATE 2
+
+DELETE FROM two WHERE b = 1 AND v > (SELECT v FROM two WHERE a = 1 AND b = 1)
+----
+DELETE 1
+
+SELECT a, v FROM two
+----
+a | v
+1 | 40
+SELECT 1
+
+-- Quorate only: PARTITIONS. Its names avoid those of types, and of the table's own keys.
+CREATE TYPE named_p0 AS ENUM ('x');
+CREATE TABLE named (k int CONSTRAINT named_p1 PRIMARY KEY) PARTITION BY HASH (k) PARTITIONS 2
+----
+CREATE TYPE
+CREATE TABLE

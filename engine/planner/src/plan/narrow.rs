@@ -146,6 +146,13 @@ impl Outline {
 
     /// The copy of `whole` for one partition of each key.
     fn fill(&self, whole: &Plan, catalog: &CatalogView, places: &[usize]) -> Option<Plan> {
+        // A key of a partition comes from a reference that may read all partitions of the tables above, whatever their own keys say.
+        let is_keyed = |table: TableId| self.keys.iter().any(|key| key.table == table);
+        for key in &self.keys {
+            if catalog.ancestors(catalog.table(key.table)?).any(|above| is_keyed(above.id)) {
+                return None;
+            }
+        }
         let mut plan = self.plan.clone();
         let appends = walk(whole).into_iter().filter_map(|node| match &node.kind {
             NodeKind::Append { inputs, selector: Some(selector) } => Some((inputs, selector)),
