@@ -124,10 +124,14 @@ impl Binder<'_> {
             let message = format!("the number of partitions must be between 1 and {MAX_PARTITIONS}");
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
         }
-        let mut taken = BTreeSet::from([table.name.clone()]);
+        let keys = table.primary_key.iter().chain(&table.unique).map(|key| key.name.clone());
+        let (catalog, mut taken) = (&self.context.catalog, BTreeSet::from_iter(keys.chain([table.name.clone()])));
         let mut name = |remainder: u64| {
-            let is_taken =
-                |name: &str| taken.contains(name) || self.context.catalog.relation_in(table.schema, name).is_some();
+            let is_taken = |name: &str| {
+                taken.contains(name)
+                    || catalog.relation_in(table.schema, name).is_some()
+                    || catalog.type_in(table.schema, name).is_some()
+            };
             let name = numbered(&table.name, None, &format!("p{remainder}"), &is_taken);
             taken.insert(name.clone());
             name
