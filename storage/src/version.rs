@@ -16,7 +16,7 @@
 //!                                   CheckedTopN
 //!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
 //!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks, LoadReports, Gaps, LocalCopies,
-//!                                   StorageIds, BatchedVotes
+//!                                   StorageIds
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -125,7 +125,7 @@ pub enum Feature {
     Health,
     /// The entries and requests by which a transaction keeps its row locks when their leader is lost.
     ReclaimedLocks,
-    /// Reports that tell the planner how busy a node is, and who reads and writes its ranges.
+    /// Reports that tell the planner how busy a node is and who uses its ranges, and the question for the counts of its work.
     LoadReports,
     /// Reads by key whose misses say how far the keys behind them are absent too.
     Gaps,
@@ -133,8 +133,6 @@ pub enum Feature {
     LocalCopies,
     /// Tables whose keys begin with another number than their OID, so that the partitions of a tenant lie together.
     StorageIds,
-    /// Calls that carry the requests of one commit for several ranges, and are answered range by range.
-    BatchedVotes,
 }
 
 impl Feature {
@@ -183,8 +181,7 @@ impl Feature {
             | Feature::LoadReports
             | Feature::Gaps
             | Feature::LocalCopies
-            | Feature::StorageIds
-            | Feature::BatchedVotes => 6,
+            | Feature::StorageIds => 6,
         }
     }
 }
