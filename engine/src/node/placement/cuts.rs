@@ -33,6 +33,8 @@ const MOST_CUTS: usize = 128;
 const GROUP_WITNESSES: usize = 3;
 /// The votes that a run of keys needs for its caller, and those that a request of another node takes away.
 const RUN_VOTES: (i64, i64) = (24, 3);
+/// The fewest sampled transactions of a node that show whether its keys drift.
+const DRIFT_WITNESSES: usize = 8;
 /// A table is hardly written if this many reads come to one transaction that writes it.
 const READS_PER_WRITER: u64 = 50;
 
@@ -69,7 +71,7 @@ impl Cuts {
         // Each piece of a copied table would cost its readers another promise.
         let writers = sample.iter().filter(|it| !it.writes.is_empty()).count() as u64;
         let is_copied = !lookups.is_empty() && writers * READS_PER_WRITER <= study.work && bytes(range) <= LARGEST;
-        Cuts { due, even: if is_copied { Vec::new() } else { study.even() } }
+        Cuts { due, even: if is_copied || study.drifts() { Vec::new() } else { study.even() } }
     }
 
     /// Whether a cut leaves a quarter of the work to each side. None does for a hot row, or for ascending keys.
@@ -222,7 +224,7 @@ impl<'a> Study<'a> {
             let (length, votes) = first_run(rest);
             let run;
             (run, rest) = rest.split_at(length);
-            if votes < RUN_VOTES.0 || (length as u64) < self.warm || !is_stationary(run) {
+            if votes < RUN_VOTES.0 || (length as u64) < self.warm || !is_stationary(&Vec::from_iter(run)) {
                 continue;
             }
             let first = &run[0];
@@ -233,6 +235,17 @@ impl<'a> Study<'a> {
             before = run.last();
         }
         cuts
+    }
+
+    /// Whether most requests come from nodes that each pass through their keys. A block of a sequence can outlast the sample.
+    fn drifts(&self) -> bool {
+        let mut by_gateway: BTreeMap<NodeId, Vec<&Touch>> = BTreeMap::new();
+        self.touches.iter().for_each(|touch| by_gateway.entry(touch.gateway).or_default().push(touch));
+        let drifting = by_gateway.into_values().filter(|touches| {
+            let transactions = BTreeSet::from_iter(touches.iter().map(|touch| touch.transaction));
+            transactions.len() >= DRIFT_WITNESSES && !is_stationary(touches)
+        });
+        2 * drifting.map(|touches| touches.len()).sum::<usize>() > self.touches.len()
     }
 
     fn even(&self) -> Vec<(Vec<u8>, f64)> {
@@ -337,9 +350,9 @@ fn first_run(touches: &[Touch]) -> (usize, i64) {
     best
 }
 
-/// Whether the older and the newer half of a run's transactions use the same keys. Each node passes through its own block of a sequence,
+/// Whether the older and the newer half of these touches, in key order, overlap. Each node passes through its own block of a sequence,
 /// and cuts between such blocks would only leave idle ranges behind, without end.
-fn is_stationary(run: &[Touch]) -> bool {
+fn is_stationary(run: &[&Touch]) -> bool {
     let mut places = Vec::from_iter(run.iter().map(|touch| touch.transaction));
     places.sort_unstable();
     let middle = places[places.len() / 2];

@@ -101,7 +101,7 @@ fn no_cut_parts_the_blocks_that_nodes_take_of_a_sequence() {
             let id = (count / block * 3 + gateway) * block + count % block;
             transaction(gateway, vec![], vec![key(7, 1, &[id, any()])])
         });
-        assert!(cuts.due.is_empty(), "blocks of {block}: {cuts:?}");
+        assert!(cuts.due.is_empty() && !cuts.is_divisible(), "blocks of {block}: {cuts:?}");
     }
     let counters = cuts(|number, _| transaction(number % 2, vec![], vec![row(7, number % 2)]));
     assert_eq!(counters.due, [row(7, 1)]);
