@@ -16,6 +16,7 @@ use super::{Answer, Route, Router};
 use crate::TxnId;
 use crate::api::{Reply, Request, TxnMeta};
 use crate::timing::LEADER_CHECK;
+use futures::FutureExt as _;
 use quorate_net::runtime::Instant;
 use quorate_storage::{CATALOG_RANGE, Feature};
 use std::sync::Arc;
@@ -131,7 +132,7 @@ impl Router {
         drop(copy);
         self.send_rounds(route, departed);
         let answered = self.runtime().timeout(LEADER_CHECK, answered);
-        Some(async move { drop(answered.await) })
+        Some(answered.map(drop))
     }
 
     /// Counts a read that the own replica has answered. While no ID is handed out, one promise serves all reads, and the leader would

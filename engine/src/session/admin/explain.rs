@@ -102,8 +102,8 @@ impl Session {
     }
 
     /// The rows of an EXPLAIN, which `has_committed` if it stands alone.
-    pub(in crate::session) fn explain_rows(&self, explained: Box<Explained>, has_committed: bool) -> Vec<Row> {
-        let Explained { mut explanation, options, whole } = *explained;
+    pub(in crate::session) fn explain_rows(&self, explained: Explained, has_committed: bool) -> Vec<Row> {
+        let Explained { mut explanation, options, whole } = explained;
         if let Some(whole) = whole.filter(|_| !options.no_summary) {
             let committed = self.last_commit.as_ref().map(|last| &last.committed);
             let wrote = committed.filter(|committed| has_committed && committed.path != CommitPath::ReadOnly);

@@ -293,7 +293,7 @@ impl Session {
         let mut execution = match attempted {
             Attempted::Finished(tag, rows) => Execution::with_rows(tag, columns, rows),
             Attempted::Explained(explained) => {
-                let rows = self.explain_rows(explained, mode == ExecuteMode::Autocommit);
+                let rows = self.explain_rows(*explained, mode == ExecuteMode::Autocommit);
                 Execution::with_rows(CommandTag::new("EXPLAIN"), columns, rows)
             }
             Attempted::Streaming(run, rows) => {

@@ -26,7 +26,6 @@ const TPCC_EXAMPLES: &str = "\
 Examples:
   quorate bench tpcc                                          all steps, 3 nodes in this process
   quorate bench tpcc init --url URL -w 10 && quorate bench tpcc run --url URL -w 10
-  quorate bench tpcc --partitioned -w 3 --url URL1,URL2,URL3   each node gets its own warehouses
   quorate bench tpcc --nodes 1 --dir ./tpcc --duration 60s --json";
 
 /// Run a benchmark and check its results.
