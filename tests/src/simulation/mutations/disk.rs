@@ -11,7 +11,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "ahead-of-fsync",
         what: "acknowledgements leave with what leaders say while entries that belong together are waited for",
-        finder: Finder::Seed { workload: "list-append", seed: 2, within: Some(200) },
+        finder: Finder::Seed { workload: "list-append", seed: 3, within: Some(200) },
     },
     Mutation {
         name: "applied-apart",

@@ -86,7 +86,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "subscription-confirms-unstored",
         what: "a subscription confirms what it has received, and loses it in a crash",
-        finder: Finder::Seed { workload: "subscription", seed: 39, within: None },
+        finder: Finder::Seed { workload: "subscription", seed: 42, within: None },
     },
     Mutation {
         name: "subscription-repeats-copied",

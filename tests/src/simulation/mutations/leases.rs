@@ -16,7 +16,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "witness-unasked",
         what: "an oracle answers that leads no more, and the replica that knows so is not asked",
-        finder: Finder::Seed { workload: "bank", seed: 42, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 46, within: Some(200) },
     },
     Mutation {
         name: "begun-round-joined",

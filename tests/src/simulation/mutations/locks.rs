@@ -6,12 +6,12 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "locks-lost-at-hand-over",
         what: "locks are lost when a leadership is handed over, and their transactions commit",
-        finder: Finder::Seed { workload: "mutex", seed: 3, within: Some(200) },
+        finder: Finder::Seed { workload: "mutex", seed: 6, within: Some(200) },
     },
     Mutation {
         name: "locks-lost-at-split",
         what: "a split drops the locks of a range, and their transactions commit",
-        finder: Finder::Seed { workload: "mutex", seed: 3, within: Some(200) },
+        finder: Finder::Seed { workload: "mutex", seed: 7, within: Some(200) },
     },
     Mutation {
         name: "aborted-vote-superseded",
@@ -106,7 +106,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "waits-of-others-unseen",
         what: "deadlocks over several nodes are not found",
-        finder: Finder::Seed { workload: "bank", seed: 80475, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 80478, within: Some(200) },
     },
     Mutation {
         name: "late-locks",

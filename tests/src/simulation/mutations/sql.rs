@@ -31,7 +31,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "catalog-unchecked",
         what: "what was planned before a change of the catalog is committed after it",
-        finder: Finder::Seed { workload: "schema", seed: 60, within: Some(200) },
+        finder: Finder::Seed { workload: "schema", seed: 70, within: Some(200) },
     },
     Mutation {
         name: "change-awaits-nobody",
