@@ -85,7 +85,7 @@ pub(in crate::session) struct Planned {
     pub reads_lists: bool,
     /// A closed table that the plan writes to.
     pub closed: Option<TableId>,
-    /// Its copies for single partitions.
+    /// The copies of the plan for single partitions, which spare a statement by key the work for all others.
     pub narrowing: Option<Box<Narrowing<Arc<Planned>>>>,
 }
 

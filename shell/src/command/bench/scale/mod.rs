@@ -119,7 +119,7 @@ fn positive(text: &str) -> Result<Duration, String> {
 
 /// A cluster to measure.
 struct Cluster {
-    /// Its name in the report.
+    /// The name under which the report lists the cluster.
     label: String,
     nodes: usize,
     source: Source,
