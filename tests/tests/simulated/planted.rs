@@ -1,6 +1,6 @@
 //! Planted bugs: the pinned seeds find theirs, and scenes in SQL find those that random schedules seldom meet.
 
-use super::beside_a_commit_that_never_is;
+use super::scenes::beside_a_commit_that_never_is;
 use quorate::{Database, Transaction};
 use quorate_storage::mutation::plant;
 use quorate_tests::simulation::{Finder, Pin, Plan, World, mutations, run};
