@@ -51,21 +51,7 @@ pub(super) struct Entry {
 
 /// The lines of EXPLAIN for a plan.
 pub fn explain(plan: &Plan, options: ExplainOptions) -> Vec<String> {
-    explain_run(plan, options, None, &[], &|_| false)
-}
-
-/// The lines of EXPLAIN ANALYZE, with the measured figures. `is_false` evaluates the gates of partitions, so that
-/// pruned ones are left out.
-pub fn explain_run(
-    plan: &Plan,
-    options: ExplainOptions,
-    actuals: Option<&Actuals>,
-    measured: &[(&'static str, String)],
-    is_false: &dyn Fn(&Expr) -> bool,
-) -> Vec<String> {
-    let mut explanation = Explanation::new(plan, options, actuals, is_false);
-    explanation.totals.extend_from_slice(measured);
-    explanation.lines()
+    Explanation::new(plan, options, None, &|_| false).lines()
 }
 
 /// The output of EXPLAIN before it is written. A statement that commits has more to add after its plan has run.
@@ -77,7 +63,8 @@ pub struct Explanation {
 }
 
 impl Explanation {
-    /// Collects the operators of a plan; see [`explain_run`].
+    /// Collects the operators of a plan, with the `actuals` of EXPLAIN ANALYZE. `is_false` evaluates the gates of partitions, so
+    /// that pruned ones are left out.
     pub fn new(
         plan: &Plan,
         options: ExplainOptions,
