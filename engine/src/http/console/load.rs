@@ -42,7 +42,7 @@ pub(super) async fn by_node(page: &mut Page<'_>) -> Markup {
     card("Load", &nodes, "The first figures are on their way.", table(&headings, nodes.rows(), &node))
 }
 
-/// The card of the ranges with the most requests.
+/// The card of the ranges whose leaders get the most requests.
 pub(super) async fn hottest_ranges(page: &mut Page<'_>) -> Markup {
     let ranges = page.query(HOTTEST, &[]).await;
     let range = |row: Row<'_>| {
@@ -57,6 +57,6 @@ pub(super) async fn hottest_ranges(page: &mut Page<'_>) -> Markup {
         }
     };
     let headings = ["Range", "Busy tables", "First key", "Leader", ">Reads/s", ">Writes/s", ">Share"];
-    let if_empty = "No range has been busy in the last half minute. Leaders note one request in 64.";
+    let if_empty = "No leader has been busy in the last half minute. Reads in local copies do not count.";
     card("Hottest ranges", &ranges, if_empty, table(&headings, ranges.rows(), &range))
 }
