@@ -275,6 +275,28 @@ a | v
 1 | 40
 SELECT 1
 
+-- Quorate only: a partition generates its key, so the key of the statement does not decide. PostgreSQL 15 stores the misplaced row.
+CREATE TABLE doubled (k int, v int) PARTITION BY LIST (k);
+CREATE TABLE doubled_2 (k int GENERATED ALWAYS AS (2 * v) STORED, v int);
+ALTER TABLE doubled ATTACH PARTITION doubled_2 FOR VALUES IN (2);
+INSERT INTO doubled VALUES (2, 1)
+----
+CREATE TABLE
+CREATE TABLE
+ALTER TABLE
+INSERT 0 1
+
+INSERT INTO doubled VALUES (2, 5)
+----
+ERROR 23514: new row for relation "doubled_2" violates partition constraint
+DETAIL: Failing row contains (10, 5).
+
+-- Quorate only: nor does an update move such a row.
+UPDATE doubled SET v = 3 WHERE k = 2
+----
+ERROR 23514: new row for relation "doubled_2" violates partition constraint
+DETAIL: Failing row contains (6, 3).
+
 -- Quorate only: PARTITIONS. Its names avoid those of types, and of the table's own keys.
 CREATE TYPE named_p0 AS ENUM ('x');
 CREATE TABLE named (k int CONSTRAINT named_p1 PRIMARY KEY) PARTITION BY HASH (k) PARTITIONS 2

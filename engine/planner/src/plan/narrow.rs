@@ -164,7 +164,8 @@ impl Outline {
             rely_on(&mut plan, catalog, selector.partitioning.partitions()[*place].table, locks_in_scan(input))?;
             chosen.push(input);
         }
-        // A row of a table belongs to one partition only if all keys of that table agree.
+        // Marks and routes find their key by its table, so all keys of that table must agree. A reference without a key would show
+        // as a scan of a partition or as a lower key, and both are refused.
         let place_in = |table: TableId| {
             let mut own = self.keys.iter().zip(places).filter(|(key, _)| key.table == table).map(|(_, place)| *place);
             own.next().filter(|first| own.all(|other| other == *first))
@@ -268,7 +269,11 @@ fn keeps_partitions(rules: &WriteRules, set: &[(usize, Expr)]) -> bool {
     }
     let mut placing = BTreeSet::new();
     splits.iter().flat_map(|split| &split.keys).for_each(|key| collect_columns(key, &mut placing));
-    !rules.has_triggers_before() && set.iter().all(|(place, _)| !placing.contains(place))
+    // A partition may generate a column that is a plain one in its parent.
+    let generated =
+        routing.leaves.iter().flat_map(|leaf| leaf.rules.generated.iter().map(|(own, _)| leaf.places[*own]));
+    let mut written = set.iter().map(|(place, _)| *place).chain(generated.flatten());
+    !rules.has_triggers_before() && written.all(|place| !placing.contains(&place))
 }
 
 /// The input of an Append for a partition, without its gate.
