@@ -82,3 +82,60 @@ tableoid | name
 low | Bo
 rest | Zoe
 SELECT 2
+
+-- An index of a partition is attached whatever the directions of its keys. Order, arbiters and foreign keys follow its own.
+CREATE TABLE turn (a int, b int, v int) PARTITION BY RANGE (a);
+CREATE TABLE turn_1 PARTITION OF turn FOR VALUES FROM (1) TO (2);
+CREATE TABLE turn_2 PARTITION OF turn FOR VALUES FROM (2) TO (3);
+CREATE UNIQUE INDEX turn_down ON turn_1 (a, b DESC);
+CREATE UNIQUE INDEX turn_key ON turn (a, b);
+CREATE TABLE turn_3 (LIKE turn);
+CREATE UNIQUE INDEX turn_nulls ON turn_3 (a DESC, b NULLS FIRST);
+ALTER TABLE turn ATTACH PARTITION turn_3 FOR VALUES FROM (3) TO (4);
+SELECT relid::text FROM pg_partition_tree('turn_key') ORDER BY 1
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE INDEX
+CREATE INDEX
+CREATE TABLE
+CREATE INDEX
+ALTER TABLE
+relid
+turn_2_a_b_idx
+turn_down
+turn_key
+turn_nulls
+SELECT 4
+
+INSERT INTO turn SELECT a, b, 0 FROM generate_series(1, 3) a, unnest(ARRAY[2, NULL, 1]) b;
+INSERT INTO turn VALUES (1, 2, 0), (3, 1, 0) ON CONFLICT (a, b) DO UPDATE SET v = 1;
+SELECT * FROM turn WHERE a <> 2 ORDER BY a, b;
+SELECT b FROM turn WHERE a = 1 ORDER BY b LIMIT 1
+----
+INSERT 0 9
+INSERT 0 2
+a | b | v
+1 | 1 | 0
+1 | 2 | 1
+1 | NULL | 0
+3 | 1 | 1
+3 | 2 | 0
+3 | NULL | 0
+SELECT 6
+b
+1
+SELECT 1
+
+CREATE TABLE turn_user (a int, b int, FOREIGN KEY (a, b) REFERENCES turn (a, b) ON DELETE CASCADE);
+INSERT INTO turn_user VALUES (1, 1), (2, 1), (3, 2);
+DELETE FROM turn WHERE b = 1;
+TABLE turn_user
+----
+CREATE TABLE
+INSERT 0 3
+DELETE 3
+a | b
+3 | 2
+SELECT 1

@@ -85,9 +85,13 @@ pub async fn into_tree(writer: &mut Writer<'_, '_>, id: TableId, is_new: bool) -
     Ok(())
 }
 
-/// Whether an index of a partition has the definition of one of its parent's.
+/// Whether an index of a partition has the definition of one of its parent's. As in PostgreSQL, the directions of the keys may
+/// differ: a partition is read and written by its own indexes alone.
 fn fits(writer: &Writer<'_, '_>, (parent, above): (&Table, &Index), (table, own): (&Table, &Index)) -> bool {
-    let wanted = table.same_index(parent, above);
+    let mut wanted = table.same_index(parent, above);
+    for (key, known) in wanted.columns.iter_mut().zip(&own.columns) {
+        (key.descending, key.nulls_flipped) = (known.descending, known.nulls_flipped);
+    }
     let texts =
         |index: &Index| Vec::from_iter(index.texts().map(|it| shown_stored(writer.context.env, table, it, false)));
     (&own.columns, &own.include, own.unique, own.nulls_equal, own.method, own.deferral)
