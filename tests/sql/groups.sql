@@ -20,7 +20,7 @@ ALTER TABLE
 ALTER TABLE
 CREATE VIEW
 
--- Ranges and defaults do not count. A table that is attached joins its group only if it has no rows.
+-- Ranges and defaults do not count. A table that is attached joins its group only if it has had no rows.
 CREATE TABLE b_rest PARTITION OF b DEFAULT;
 CREATE TABLE c (tenant int, day int) PARTITION BY LIST (tenant);
 CREATE TABLE c_1 PARTITION OF c FOR VALUES IN (1, 3) PARTITION BY RANGE (day);
@@ -329,3 +329,51 @@ ERROR 42501: permission denied for table a
 ALTER INDEX t_n SPLIT AT VALUES (1)
 ----
 ERROR 42501: must be owner of index t_n
+
+-- ATTACH truncates nothing. `e_1` joins its group; `e_2` has had a row and `e_3` loses one in the same transaction, so they stay.
+RESET ROLE;
+CREATE TABLE e (tenant int PRIMARY KEY) PARTITION BY LIST (tenant);
+CREATE TABLE e_1 (tenant int PRIMARY KEY);
+CREATE TABLE e_2 (tenant int PRIMARY KEY);
+CREATE TABLE e_3 (tenant int PRIMARY KEY);
+INSERT INTO e_2 VALUES (2);
+INSERT INTO e_3 VALUES (3)
+----
+RESET
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+INSERT 0 1
+INSERT 0 1
+
+DELETE FROM e_2
+----
+DELETE 1
+
+SELECT quorate.last_commit_id() \gset
+----
+
+DELETE FROM e_3;
+ALTER TABLE e ATTACH PARTITION e_1 FOR VALUES IN (1);
+ALTER TABLE e ATTACH PARTITION e_2 FOR VALUES IN (2);
+ALTER TABLE e ATTACH PARTITION e_3 FOR VALUES IN (3);
+INSERT INTO e VALUES (1)
+----
+DELETE 1
+ALTER TABLE
+ALTER TABLE
+ALTER TABLE
+INSERT 0 1
+
+UNDO TRANSACTION :id
+----
+UNDO 1
+
+SELECT table_name, op, key FROM quorate.changes(after => :id) WHERE op <> 'alter' ORDER BY table_name, op
+----
+table_name | op | key
+e_1 | insert | {"tenant": 1}
+e_2 | insert | {"tenant": 2}
+e_3 | delete | {"tenant": 3}
+SELECT 3

@@ -5,7 +5,8 @@ use super::writer::Writer;
 use crate::catalog::rows_span;
 use quorate_planner::catalog::{Group, SchemaId, Table};
 use quorate_storage::Feature;
-use quorate_txn::Scan;
+use quorate_txn::history::{ChangeScan, Interval};
+use quorate_txn::{Error as TxnError, Scan, TxnId};
 use quorate_types::error::Result;
 use std::sync::Arc;
 
@@ -25,24 +26,49 @@ impl Writer<'_, '_> {
         (self.has_groups(schema) && !is_public && is_tenant()).then(|| Group::of_schema(schema))
     }
 
-    /// Moves a table that has just become a partition into its group, unless it has rows. A dump attaches its partitions
-    /// before it fills them. The caller has made sure that the commit fails if a row arrives meanwhile.
-    pub(super) async fn join_group(&mut self, leaf: &Arc<Table>) -> Result<()> {
+    /// Moves a table that has just become a partition into its group, unless it has or had rows: UNDO needs the index that held
+    /// them. A dump attaches its partitions before it fills them. The caller has made sure that the commit fails if a row arrives
+    /// meanwhile.
+    pub(super) async fn join_group(&mut self, leaf: &Arc<Table>, is_new: bool) -> Result<()> {
         let of_root = self.view.ancestors(leaf).last().and_then(|root| root.group);
         let group = of_root.or_else(|| self.view.group_by_bounds(leaf, self.database()));
         if group.is_none() || group == leaf.group || !self.has_groups(leaf.schema) {
             return Ok(());
         }
-        let mut rest = Some(rows_span(leaf));
+        if self.has_rows(leaf).await? || !is_new && self.was_written(leaf).await? {
+            return Ok(());
+        }
+        let mut table = Table { group, ..Table::clone(leaf) };
+        table.provenance.vacated = (!is_new).then_some(leaf.primary.id);
+        renew_index_ids(self, &mut table).await?;
+        self.put_table(table).await
+    }
+
+    async fn has_rows(&mut self, table: &Table) -> Result<bool> {
+        let mut rest = Some(rows_span(table));
         while let Some(span) = rest {
             let page = self.context.txn.loading_nothing().scan(Scan { limit: Some(1), ..Scan::all(span) }).await?;
             if !page.pairs.is_empty() {
-                return Ok(());
+                return Ok(true);
             }
             rest = page.resume;
         }
-        let mut table = Table { group, ..Table::clone(leaf) };
-        renew_index_ids(self, &mut table).await?;
-        self.put_table(table).await
+        Ok(false)
+    }
+
+    /// Whether this transaction, or one in the history that is kept, has written a row of the table.
+    async fn was_written(&mut self, table: &Table) -> Result<bool> {
+        let span = rows_span(table);
+        if self.context.txn.first_written(&span, false)?.is_some() {
+            return Ok(true);
+        }
+        let (client, mut after, upto) = (self.context.client, TxnId(0), self.context.txn.read_id());
+        loop {
+            let mut changes = ChangeScan::new(Interval { spans: vec![span.clone()], after, upto, old_values: false });
+            match changes.next(client).await {
+                Err(TxnError::TooOld { floor, .. }) if floor > after => after = floor,
+                page => return Ok(page?.is_some()),
+            }
+        }
     }
 }

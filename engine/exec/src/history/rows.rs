@@ -172,7 +172,9 @@ impl ChangeRows {
                     if !steps::is_rewritten(&before.table, now) {
                         continue;
                     }
-                    add("truncate", None, None);
+                    if now.provenance.vacated != Some(before.table.primary.id) {
+                        add("truncate", None, None);
+                    }
                 }
             }
             self.changes.load(id, now);

@@ -161,9 +161,11 @@ pub struct Provenance {
     pub undropped: Option<IndexId>,
     /// The number of tables that stored its rows before that drop: itself, or its lowest partitions.
     pub leaves: u64,
+    /// The primary index that it gave up to join its group. That index had no rows in the history that is kept.
+    pub vacated: Option<IndexId>,
 }
 
-tagged! { struct Provenance { 1 truncations, 2 undropped, 3 leaves } }
+tagged! { struct Provenance { 1 truncations, 2 undropped, 3 leaves, 4 vacated } }
 
 /// Names and values from WITH (...), in the order of `pg_class.reloptions`. They have no effect.
 pub type StorageOptions = Vec<(String, String)>;

@@ -63,7 +63,7 @@ impl Copier<'_> {
         let mut descriptors = std::mem::take(&mut self.descriptors);
         for descriptor in descriptors.values_mut() {
             let Descriptor::Table(table) = descriptor else { continue };
-            (table.closed, table.provenance.undropped) = (false, None);
+            (table.closed, table.provenance.undropped, table.provenance.vacated) = (false, None, None);
             if self.last.as_ref().is_some_and(|last| withdrawn::secure(table, last)) {
                 let message =
                     format!("{} \"{}\" is restored with its later security settings", table.kind(), table.name);

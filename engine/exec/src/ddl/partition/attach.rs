@@ -56,7 +56,7 @@ pub async fn attach(
     }
     for leaf in movable {
         let leaf = writer.table(leaf.id)?;
-        Box::pin(writer.join_group(&leaf)).await?;
+        Box::pin(writer.join_group(&leaf, is_new)).await?;
     }
     Box::pin(inherit::into_tree(writer, child.id, true)).await
 }
