@@ -67,6 +67,26 @@ fn a_table_is_analyzed_once_a_minute_while_it_is_loaded_and_soon_after() {
     });
 }
 
+#[test]
+fn tables_that_all_nodes_keep_updating_are_analyzed_about_once_a_minute() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+    runtime.block_on(async {
+        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let db = |at| world.running(at).unwrap().0.db();
+        let tables = "CREATE TABLE t (a int, b int) PARTITION BY LIST (a); CREATE TABLE p PARTITION OF t DEFAULT; \
+            INSERT INTO t SELECT n % 3, 0 FROM generate_series(1, 750) n; ANALYZE t";
+        db(0).batch(tables).await.unwrap();
+        for at in (0..3).cycle().take(120) {
+            db(at).batch(&format!("UPDATE t SET b = b + 1 WHERE a = {at}")).await.unwrap();
+            tokio::time::sleep(Duration::from_millis(700)).await;
+        }
+        let sql = "SELECT sum(autoanalyze_count)::int8 FROM pg_stat_user_tables WHERE relname IN ('t', 'p')";
+        let (analyses,): (i64,) = db(0).query_one(sql, ()).await.unwrap();
+        assert!((1..=4).contains(&analyses), "{analyses}");
+        world.end().await;
+    });
+}
+
 /// Node 1 leads, and is cut off while it commits `b = 1`; the others set `b = 5`. Returns the result of `waits`, which
 /// is next in line for the same row on node 1.
 pub(super) fn beside_a_commit_that_never_is<W>(waits: impl FnOnce(Database) -> W) -> Result<String>

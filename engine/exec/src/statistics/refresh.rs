@@ -20,9 +20,9 @@ use std::time::Duration;
 const AGE: Duration = Duration::from_secs(3);
 /// The pause between two polls of the stored headers, and after a failure.
 const POLL: Duration = Duration::from_secs(30);
-/// A table that is being loaded is analyzed again after this time, or when it has gained this multiple of its rows.
-const LOADING: Duration = Duration::from_secs(60);
-const LOADING_GROWTH: f64 = 10.0;
+/// A table that keeps changing is analyzed again after this time, or when it has gained this multiple of its rows.
+const CHANGING: Duration = Duration::from_secs(60);
+const CHANGING_GROWTH: f64 = 10.0;
 /// Seconds of pause for a second of work, and the most seconds of work that can be saved up.
 const PAUSE_PER_WORK: f64 = 50.0;
 const MOST_CREDIT: f64 = 20.0;
@@ -83,7 +83,7 @@ impl Refresher {
         let mut txn = client.begin_as_of(read_id).await?;
         let catalog = catalogs.at(&txn).await?;
         for ((id, due), seen) in due.into_iter().zip(seen) {
-            if self.is_being_loaded(id, seen) {
+            if catalog.table(id).is_some_and(|table| self.can_wait(&catalog, table, seen)) {
                 statistics.work.notify_one();
                 continue;
             }
@@ -106,16 +106,20 @@ impl Refresher {
         self.forget_dropped(client, catalogs).await
     }
 
-    /// Whether a table with recent statistics has gone on growing since `seen`, so that new ones would be outdated at once.
-    /// Only this node's plans know of the growth, so it is bounded.
-    fn is_being_loaded(&self, id: TableId, seen: Written) -> bool {
+    /// Whether a table with recent statistics has gone on changing since `seen`, so that new ones would be outdated at once.
+    /// Only this node's plans know of its growth, so that is bounded.
+    fn can_wait(&self, catalog: &CatalogView, table: &Arc<Table>, seen: Written) -> bool {
+        // The changes of a partition reach the tables above it only with its next analysis.
+        let partitions = if table.partitioning.is_some() { catalog.leaves_of(table) } else { Vec::new() };
+        let has_busy_partition = partitions.iter().any(|partition| self.statistics.written(partition.id).changed > 0);
         let now = wall_to_pg(self.runtime.wall());
-        self.statistics.state.lock().tables.get(&id).is_some_and(|Entry { header, written, .. }| {
+        self.statistics.state.lock().tables.get(&table.id).is_some_and(|Entry { header, written, .. }| {
             let will_do = |it: &Header| {
                 let age = Duration::from_micros(now.abs_diff(it.automatic.1.max(it.manual.1)));
-                it.primary == written.primary.0 && age < LOADING && (written.growth as f64) < LOADING_GROWTH * it.rows
+                it.primary == written.primary.0 && age < CHANGING && (written.growth as f64) < CHANGING_GROWTH * it.rows
             };
-            written.growth - seen.growth >= LEAST_CHANGES as i64 && header.as_ref().is_some_and(will_do)
+            // The count falls when another node has analyzed the table.
+            (written.changed != seen.changed || has_busy_partition) && header.as_ref().is_some_and(will_do)
         })
     }
 
