@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Size after which a node's remaining requests go into another call.
-pub(super) const CALL_BYTES: usize = 2 << 20;
+const CALL_BYTES: usize = 2 << 20;
 
 /// Minimum number of ranges in a wave, and maximum number of waves: each costs a round trip.
 const WAVE: usize = 16;
@@ -28,10 +28,23 @@ pub(crate) fn waves<T>(items: Vec<T>) -> impl Iterator<Item = Vec<T>> {
 
 /// Encoded requests for one node, with their indexes in the whole list.
 #[derive(Default)]
-struct Call {
-    places: Vec<usize>,
-    requests: Vec<Blob>,
+pub(super) struct Call {
+    pub(super) places: Vec<usize>,
+    pub(super) requests: Vec<Blob>,
     bytes: usize,
+}
+
+impl Call {
+    pub(super) fn has_room(&self) -> bool {
+        self.bytes < CALL_BYTES
+    }
+
+    pub(super) fn push(&mut self, place: usize, request: &RangeRequest) {
+        let encoded = codec::encode(request);
+        self.bytes += encoded.len();
+        self.places.push(place);
+        self.requests.push(encoded.into());
+    }
 }
 
 impl Router {
@@ -70,11 +83,9 @@ impl Router {
             if let Some(participant) = self.participants.get(request.range) {
                 here.push(async move { (place, participant.handle(request).await) });
             } else if let Some(node) = self.target(&route, 0) {
-                let (calls, encoded) = (away.entry(node).or_default(), codec::encode(&request));
-                let mut call = calls.pop_if(|call| call.bytes < CALL_BYTES).unwrap_or_default();
-                call.bytes += encoded.len();
-                call.places.push(place);
-                call.requests.push(encoded.into());
+                let calls = away.entry(node).or_default();
+                let mut call = calls.pop_if(|call| call.has_room()).unwrap_or_default();
+                call.push(place, &request);
                 calls.push(call);
             }
         }

@@ -7,9 +7,9 @@
 //! ```
 //! Each range still votes for itself, and each call is awaited by itself. So a range that waits for a lock holds back no refusal.
 
-use super::many::CALL_BYTES;
+use super::many::Call;
 use super::{Answer, Delivery, Route, Router};
-use crate::api::{Blob, RangeRequest, Reply, Request};
+use crate::api::{RangeRequest, Reply, Request};
 use crate::service::{MOST_BYTES, kind};
 use futures::future::{BoxFuture, FutureExt, Shared};
 use quorate_net::codec;
@@ -17,14 +17,14 @@ use quorate_storage::{Feature, NodeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A call, which is made when the first of its replies is awaited. It has no replies if it fails.
-type Call<'r> = Shared<BoxFuture<'r, Arc<[Reply]>>>;
+/// The replies of a call, which is made when the first of them is awaited. There are none if it fails.
+type Replies<'r> = Shared<BoxFuture<'r, Arc<[Reply]>>>;
 
 /// The calls that requests share. Only for requests that may be repeated.
 pub(crate) struct SharedCalls<'r> {
     router: &'r Router,
     /// By a request's place in the caller's list: its call, and its place in that.
-    calls: BTreeMap<usize, (Call<'r>, usize)>,
+    calls: BTreeMap<usize, (Replies<'r>, usize)>,
 }
 
 impl Router {
@@ -65,22 +65,20 @@ impl SharedCalls<'_> {
         (place, first): (usize, RangeRequest),
         others: &mut impl Iterator<Item = (usize, RangeRequest)>,
     ) {
-        let (mut places, mut encoded) = (vec![place], vec![Blob::from(codec::encode(&first))]);
-        let mut bytes = encoded[0].len();
-        while bytes < CALL_BYTES
+        let mut call = Call::default();
+        call.push(place, &first);
+        while call.has_room()
             && let Some((place, request)) = others.next()
         {
-            let request = codec::encode(&request);
-            bytes += request.len();
-            places.push(place);
-            encoded.push(request.into());
+            call.push(place, &request);
         }
+        let Call { places, requests, .. } = call;
         let router = self.router;
         let call = async move {
-            let answer = router.call_leader(node, kind::RANGES, codec::encode(&encoded), &first).await.ok();
+            let answer = router.call_leader(node, kind::RANGES, codec::encode(&requests), &first).await.ok();
             answer.and_then(|answer| codec::decode::<Vec<Reply>>(&answer, MOST_BYTES).ok()).unwrap_or_default().into()
         };
-        let call: Call<'_> = call.boxed().shared();
+        let call: Replies<'_> = call.boxed().shared();
         self.calls.extend(places.into_iter().enumerate().map(|(within, place)| (place, (call.clone(), within))));
     }
 
