@@ -49,6 +49,7 @@ impl Transaction {
         let (router, range, at) = (self.client.router(), route.descriptor.id, self.read_id);
         if !router.is_promised(route, at) {
             let Some(answer) = router.ask_promise(route, at, self.promise_for(at)) else { return Ok(None) };
+            self.count_request(range);
             let began = router.runtime().now();
             self.awaiting(route, false, *waited, pin!(answer)).await?;
             *waited += router.runtime().now() - began;
