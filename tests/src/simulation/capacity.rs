@@ -1,102 +1,149 @@
-//! Clients on every node use the rows of one table, and the ledger shows what each node pays for that.
+//! The workloads of `quorate bench scale` on clusters of any size, with the ledger in place of real processors.
 //!
-//! With a machine for each node, the busiest one limits the cluster. So the capacity is the number of statements over that node's
-//! CPU time.
+//! ```text
+//!   placing     a few transactions a second on each node, until nothing moves
+//!   measuring   no pauses, for a second or so: the processors are full, and the nodes batch
+//! ```
+//! Minutes at full load would take hours for a hundred nodes. So the placement has far fewer transactions to go by than in a real
+//! cluster, and its time to rest is an upper bound.
 
-use super::client::Nodes;
-use super::ledger::{Bill, Unit};
-use super::world::World;
-use futures::future::try_join_all;
+use super::{Nodes, Plan, World};
+use quorate_bench::scale::{COUNTS, Clients, Cost, Meter, Placement, Setup, Workload};
 use quorate_bench::target::{Target, TargetError};
-use rand::rngs::StdRng;
-use rand::{RngExt, SeedableRng};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::Instant;
+use tokio::time::sleep;
 
-/// The share of statements that update a row. The others read one.
-const UPDATES: f64 = 0.1;
+/// Without a move for this long, the cluster is at rest. At a slow pace, a leader samples a range for half a minute before it cuts.
+const CALM: Duration = Duration::from_secs(40);
+const LIMIT: Duration = Duration::from_secs(300);
+/// The time over which the idle cost is taken, and that in which the queues fill once the pauses have ended.
+const IDLE: Duration = Duration::from_secs(2);
+const RAMP: Duration = Duration::from_millis(200);
+/// Ranges are placed for their load from this fraction (1/n) of the pace on. The usual rate is small beside a real node's requests,
+/// and would be more than a paced node sends to `item`.
+const WARM: u32 = 20;
+/// A new order has about so many statements.
+const ORDER_STATEMENTS: f64 = 48.0;
 
-/// Clients that never pause.
+/// One workload on a cluster of some size.
 #[derive(Clone, Copy, Debug)]
-pub struct Demand {
-    /// The clients on each node.
-    pub clients: usize,
-    /// The virtual time for which they run.
+pub struct Trial {
+    pub setup: Setup,
+    /// The statements of a second on each node, while the ranges are placed.
+    pub pace: u32,
+    /// The time of the measurement.
     pub lasts: Duration,
-    /// How many times slower the processors are than real ones.
-    pub slowdown: u32,
+    /// Whether each move is reported, and the CPU time of each node.
+    pub tells: bool,
 }
 
-/// The charges of all nodes.
+/// The result of a [`Trial`].
 #[derive(Clone, Debug)]
-pub struct Accounts {
-    /// By node.
-    pub bills: Vec<Bill>,
-    demand: Demand,
+pub struct Outcome {
+    pub cost: Cost,
+    /// The time from the first transaction to the last move; `None` if the ranges did not come to rest.
+    pub rest: Option<Duration>,
 }
 
-impl Accounts {
-    /// The statements of all clients.
+impl Trial {
+    /// A trial with small tables. They have enough items that the orders of a warehouse seldom meet.
     #[must_use]
-    pub fn statements(&self) -> u64 {
-        self.bills.iter().map(|bill| bill.0[Unit::Statement as usize]).sum()
+    pub fn new(workload: Workload, nodes: usize) -> Trial {
+        let mut setup = Setup::new(workload, nodes, 1_000);
+        setup.items = 1_000;
+        Trial { setup, pace: 60, lasts: Duration::from_secs(1), tells: false }
     }
 
-    /// The statements per second that real nodes would serve, with one processor each.
+    /// Forms the cluster, lets it place its ranges, and measures it. `report` is told of the progress.
+    ///
+    /// # Errors
+    /// A statement fails, or a rule is broken.
+    pub fn run(&self, report: impl Fn(String)) -> Result<Outcome, String> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        runtime.map_err(|error| error.to_string())?.block_on(async {
+            let world = World::form(&Plan::of(self.setup.seed, "counter", self.setup.nodes, 0, &[])).await?;
+            let outcome = self.measure(&world, report).await;
+            let findings = world.observed();
+            world.end().await;
+            if findings.is_empty() { outcome.map_err(|error| error.to_string()) } else { Err(format!("{findings:?}")) }
+        })
+    }
+
+    async fn measure(&self, world: &Arc<World>, report: impl Fn(String)) -> Result<Outcome, TargetError> {
+        let (target, nodes): (Arc<dyn Target>, _) = (Arc::new(Nodes::new(world.clone())), self.setup.nodes);
+        (0..nodes).for_each(|at| world.open_account(at, 1));
+        world.place_by_load_from(self.pace.div_ceil(WARM).into());
+        let ledger = world.network().ledger().clone();
+        let clocks = move || (1..=nodes as u64).map(|node| Some(ledger.busy_time(node)?.as_secs_f64())).collect();
+        let mut meter = Meter::new(target.connect(0).await?, nodes, Some(Box::new(clocks)));
+        let idle = meter.idle(IDLE).await?;
+        self.setup.load(&target, Arc::default()).await?;
+        self.setup.cut_as_if_full(target.as_ref()).await?;
+
+        let mut placement = Placement::watch(target.connect(0).await?).await?;
+        let mut clients = Clients::start(&target, self.setup, self.pause());
+        let mut looks = 0;
+        let tell = |placement: &Placement| {
+            // No checker reads the transactions, which would fill the memory.
+            drop(world.witnessed().take());
+            looks += 1;
+            placement.news().iter().filter(|_| self.tells).for_each(|news| report(format!("{looks:>5} s  {news}")));
+            if looks % 10 == 0 {
+                report(format!("{nodes} nodes: {placement}"));
+            }
+        };
+        let rest = clients.during(placement.rest(CALM, LIMIT, tell)).await?;
+
+        clients.set_pause(Duration::ZERO);
+        sleep(RAMP).await;
+        let committed = clients.committed();
+        let cost = clients.during(meter.cost(self.lasts, &committed, &idle)).await?;
+        if self.tells {
+            let each = Vec::from_iter(cost.cpu_seconds.iter().map(|seconds| format!("{:.0}", seconds * 1e6)));
+            report(format!("microseconds for each transaction, by node: {}", each.join(" ")));
+        }
+        self.setup.check(target.as_ref(), clients.stop().await?).await?;
+        Ok(Outcome { cost, rest })
+    }
+
+    /// The pause of each client that gives the pace.
+    fn pause(&self) -> Duration {
+        let statements = if matches!(self.setup.workload, Workload::Orders(_)) { ORDER_STATEMENTS } else { 1.0 };
+        Duration::from_secs_f64(self.setup.clients as f64 * statements / f64::from(self.pace))
+    }
+}
+
+impl Outcome {
+    /// The transactions of a second, with one processor for each node.
     #[must_use]
     pub fn capacity(&self) -> f64 {
-        self.statements() as f64 / self.bills.iter().map(Bill::cost).max().unwrap_or_default().as_secs_f64()
+        self.cost.busiest().recip()
+    }
+
+    /// The capacity for each node.
+    fn share(&self) -> f64 {
+        self.capacity() / self.cost.cpu_seconds.len() as f64
     }
 }
 
-impl fmt::Display for Accounts {
+/// Outcomes side by side. Each is compared with the first, as if that had grown with the number of its nodes.
+pub struct Comparison(pub Vec<Outcome>);
+
+impl fmt::Display for Comparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "node       statements   requests   messages    entries     fsyncs   busy")?;
-        for (node, bill) in (1..).zip(&self.bills) {
-            write!(f, "n{node:<9}")?;
-            bill.0.iter().try_for_each(|count| write!(f, "{count:>11}"))?;
-            let busy = (bill.cost() * self.demand.slowdown).div_duration_f64(self.demand.lasts);
-            writeln!(f, "{:>5.0} %", 100.0 * busy.min(1.0))?;
+        write!(f, "nodes capacity   linear  busiest   uneven")?;
+        COUNTS.iter().try_for_each(|(_, heading)| write!(f, "{heading:>9}"))?;
+        write!(f, "  at rest")?;
+        for outcome in &self.0 {
+            let (cpu, linear) = (&outcome.cost.cpu_seconds, 100.0 * outcome.share() / self.0[0].share());
+            let busiest = cpu.iter().position(|seconds| *seconds >= outcome.cost.busiest()).unwrap_or(0) + 1;
+            write!(f, "\n{:>5}{:>9.0}{linear:>7.0} %", cpu.len(), outcome.capacity())?;
+            write!(f, "{:>9}{:>9.2}", format!("n{busiest}"), outcome.cost.imbalance())?;
+            outcome.cost.counts.iter().try_for_each(|count| write!(f, "{count:>9.2}"))?;
+            write!(f, "{:>9}", outcome.rest.map_or("never".to_owned(), |time| format!("{} s", time.as_secs())))?;
         }
-        write!(f, "{:<10}", "each")?;
-        for unit in Unit::ALL {
-            let count: u64 = self.bills.iter().map(|bill| bill.0[unit as usize]).sum();
-            write!(f, "{:>11.2}", count as f64 / self.statements() as f64)?;
-        }
-        write!(f, "\ncapacity: {:.0} statements a second, with one processor for each node", self.capacity())
+        Ok(())
     }
-}
-
-/// Runs clients on the table `t (a, b)`, whose keys are `0..rows` and whose `b` is 0. The nodes split ranges by the load in the ledger.
-///
-/// # Errors
-/// A statement fails, or an update is lost.
-pub async fn measure(world: &Arc<World>, seed: u64, rows: usize, demand: Demand) -> Result<Accounts, String> {
-    let (nodes, end) = (Nodes::new(world.clone()), Instant::now() + demand.lasts);
-    (0..world.len()).for_each(|at| world.open_account(at, demand.slowdown));
-    let clients = (0..world.len() * demand.clients).map(|at| client(&nodes, at, seed << 32 | at as u64, rows, end));
-    let updates = try_join_all(clients).await;
-    let bills = (1..=world.len() as u64).map(|node| world.network().ledger().close(node)).collect();
-    let updates: i64 = updates.map_err(|error| error.to_string())?.into_iter().sum();
-    // A scan of the table would visit the ranges a few at a time, for virtual minutes.
-    let sql = "SELECT count(*), sum(b)::int8 FROM t WHERE a = ANY($1)";
-    let db = world.running(0).ok_or("node 1 is down")?.0.db();
-    match db.query_one::<(i64, i64)>(sql, (Vec::from_iter(0..rows as i64),)).await {
-        Ok(found) if found == (rows as i64, updates) => Ok(Accounts { bills, demand }),
-        found => Err(format!("{rows} rows had {updates} updates, and the table says {found:?}")),
-    }
-}
-
-/// Reads and updates random rows until `end`. Returns the number of its updates.
-async fn client(nodes: &Nodes, at: usize, seed: u64, rows: usize, end: Instant) -> Result<i64, TargetError> {
-    let (mut connection, mut rng, mut updates) = (nodes.connect(at).await?, StdRng::seed_from_u64(seed), 0);
-    while Instant::now() < end {
-        let (row, is_update) = (rng.random_range(0..rows), rng.random_bool(UPDATES));
-        let sql = if is_update { "UPDATE t SET b = b + 1" } else { "SELECT b FROM t" };
-        connection.query(&format!("{sql} WHERE a = {row}")).await?;
-        updates += i64::from(is_update);
-    }
-    Ok(updates)
 }

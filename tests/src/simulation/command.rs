@@ -4,9 +4,9 @@
 //! One line per seed, a summary, and exit code 1 with the command that replays the failing seed if a rule was broken.
 
 use crate::seeds::Seeds;
-use crate::simulation::capacity::Demand;
+use crate::simulation::accounts::Demand;
+use crate::simulation::capacity::{Comparison, Trial};
 use crate::simulation::fault::{Fault, Kind};
-use crate::simulation::sizes::{Comparison, Trial};
 use crate::simulation::{Finder, Mutation, Pin, Plan, Report, mutations, run, scale};
 use crate::workload;
 use clap::Parser;

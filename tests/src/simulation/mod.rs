@@ -23,8 +23,8 @@
 //!     witnessed  every transaction                                    behind txn::Observer
 //!     state      every version on the disks in the end
 //!   scale    a world of many nodes and ranges that has to come to rest
-//!     capacity   clients on all its nodes, and what each node pays for them
-//!   sizes    the workloads of `bench scale` on clusters of several sizes, which place their ranges by themselves
+//!     accounts   clients on all its nodes, and what each node pays for them
+//!   capacity the workloads of `bench scale` on clusters of several sizes, which place their ranges by themselves
 //!   command  the program `simulate`
 //! ```
 //! The nodes are the code that ships, from the SQL session to log and engine. Only what stands below the seams is
@@ -32,6 +32,7 @@
 //!
 //! Invariant: two runs of one plan have the same trace hash.
 
+pub mod accounts;
 pub mod capacity;
 mod client;
 pub mod command;
@@ -50,7 +51,6 @@ mod placing;
 mod rot;
 mod run;
 pub mod scale;
-pub mod sizes;
 mod sleepers;
 mod state;
 mod story;

@@ -1,7 +1,7 @@
 //! Three nodes with many ranges grow to many nodes: the cluster must even out within minutes, and then stand still.
 //! Then it serves clients ([`capacity`]).
 
-use super::capacity::{self, Demand};
+use super::accounts::{self, Demand};
 use super::{Plan, World};
 use futures::{StreamExt, TryStreamExt, stream};
 use quorate_storage::Role;
@@ -106,7 +106,7 @@ pub fn settle(
             }
         }
         census.judge()?;
-        let accounts = capacity::measure(&world, seed, ranges, demand).await;
+        let accounts = accounts::measure(&world, seed, ranges, demand).await;
         let findings = world.observed();
         world.end().await;
         if !findings.is_empty() {

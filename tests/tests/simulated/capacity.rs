@@ -1,7 +1,7 @@
 //! Clusters under clients on all nodes, with the ledger in place of real processors.
 
-use quorate_tests::simulation::capacity::{self, Demand};
-use quorate_tests::simulation::sizes::{Outcome, Trial};
+use quorate_tests::simulation::accounts::{self, Demand};
+use quorate_tests::simulation::capacity::{Outcome, Trial};
 use quorate_tests::simulation::{Plan, World, scale};
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ async fn a_node_that_the_ledger_keeps_busy_splits_its_range() {
     db.batch("INSERT INTO t SELECT generate_series(0, 999), 0").await.unwrap();
     let ranges = async || db.query_one::<i64>("SELECT count(*) FROM quorate.ranges", ()).await.unwrap();
     let (before, demand) = (ranges().await, Demand { clients: 2, lasts: Duration::from_secs(22), slowdown: 50 });
-    let accounts = capacity::measure(&world, 1, 1_000, demand).await.unwrap();
+    let accounts = accounts::measure(&world, 1, 1_000, demand).await.unwrap();
     let busiest = accounts.bills.iter().map(|bill| bill.cost() * demand.slowdown).max().unwrap();
     assert!((0.7..1.05).contains(&busiest.div_duration_f64(demand.lasts)), "the clients wait for it:\n{accounts}");
     assert!(ranges().await > before, "\n{accounts}");
