@@ -71,15 +71,19 @@ impl Meter {
         Meter { connection, nodes, clocks, began: Instant::now() }
     }
 
-    /// The work of a cluster that has no clients for this time.
+    /// The work of a cluster that has no clients for this time. The quieter half counts, since a new cluster may still be busy.
     ///
     /// # Errors
     /// Those of the target; a node does not answer, or restarts.
     pub async fn idle(&mut self, time: Duration) -> Result<Work, TargetError> {
         let none = AtomicU64::new(0);
         let before = self.totals(&none).await?;
-        sleep(time).await;
-        self.totals(&none).await?.since(&before)
+        sleep(time / 2).await;
+        let between = self.totals(&none).await?;
+        sleep(time / 2).await;
+        let (first, second) = (between.since(&before)?, self.totals(&none).await?.since(&between)?);
+        let cpu = |work: &Work| work.cpu_seconds.iter().sum::<f64>();
+        Ok(if cpu(&first) < cpu(&second) { first } else { second })
     }
 
     /// The cost of the transactions that are `committed` within `time`, or until there is one.

@@ -97,9 +97,12 @@ impl Measurement<'_> {
         let mut placement = Placement::watch(target.connect(0).await?).await?;
         let mut clients = Clients::start(target, self.setup, Duration::ZERO);
         let committed = clients.committed();
-        // One node places nothing, and only warms its caches.
-        let calm = if self.setup.nodes == 1 { calm.min(duration / 2) } else { calm };
-        let rest = clients.during(placement.rest(calm, settle, |now| self.tell(format!("placing: {now}")))).await?;
+        let tell = |now: &Placement| {
+            now.news().iter().for_each(|news| tracing::debug!("{news}"));
+            self.tell(format!("placing: {now}"));
+        };
+        // One node places nothing, but waits as well: it must not be measured amid the compactions that follow the loading.
+        let rest = clients.during(placement.rest(calm, settle, tell)).await?;
         let (mut costs, mut late_moves) = (Vec::new(), 0);
         for run in 1..=runs {
             self.tell(format!("run {run} of {runs}"));
