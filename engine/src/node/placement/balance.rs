@@ -13,30 +13,21 @@
 
 use super::heat::Heat;
 use super::space::Space;
-use super::strain::{Strains, TOLERANCE};
+use super::strain::Strains;
 use super::survey::{Goal, LedRange, Survey, Swap};
-use super::traffic::{LoadReports, RangeLoad};
+use super::traffic::LoadReports;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
-use quorate_storage::{NodeId, ORACLE_RANGE, RangeId, ReplicaRole};
+use quorate_storage::{NodeId, RangeId, ReplicaRole};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The cost of a request at its leader. Only the ratios of these costs matter.
-const REQUEST: u64 = 4;
-/// The cost of a request at its gateway, with its share of the statement.
-const GATEWAY: u64 = 8;
-/// The cost of an entry at the leader, and at a follower. So a follower pays half of what the leader pays for an update by key.
-const ENTRY: (u64, u64) = (22, 14);
-/// The cost of a written key at each replica.
-const KEY: u64 = 2;
-/// The cost of a request to the oracle at its leader, and at each voter, which confirms some of them.
-const ORACLE: (u64, u64) = (6, 1);
 
 /// Loads are balanced once the warm ranges together have this many times the rate of one.
 const WORTHWHILE: u64 = 5;
 /// The fractions (1/n) of the level and of the moved cost by which a move must lower the greater of two loads, since rates vary.
 const MARGIN: (u64, u64) = (16, 3);
+/// The fraction (1/n) of the level from which on a heavy node's range is divided, and that once none of its ranges can move.
+const DIVIDED: (u64, u64) = (2, 8);
 /// A range is divided into pieces of this fraction (1/n) of the level, and into so many at most.
 const PIECES: (u64, u64) = (6, 32);
 
@@ -49,9 +40,10 @@ pub(super) fn choose(
     now: Instant,
 ) -> BTreeMap<RangeId, u32> {
     let mut scales = Scales::new(survey, reports, items);
-    for item in items.iter_mut().filter(|item| item.is_free) {
+    for item in items.iter_mut().filter(|item| item.may_go_home) {
         if let Some(goal) = item.heat.current_home(now).and_then(|home| scales.homeward(item, home)) {
             scales.adopt(item, goal);
+            item.purpose = Purpose::Home;
         }
     }
     let rate: u64 = items.iter().filter(|item| item.heat.is_warm()).map(|item| item.heat.load.rate()).sum();
@@ -68,24 +60,29 @@ pub(super) fn choose(
     divisions
 }
 
+/// The reason for a move. Each has its own wait, so that moves for balance do not keep a range from its caller.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Purpose {
+    Home,
+    Balance,
+}
+
 /// A range that is used.
 pub(super) struct Item<'a> {
     pub(super) range: &'a LedRange,
     pub(super) heat: &'a Heat,
     pub(super) goal: Goal,
-    /// Whether it may be given a goal in this round.
+    /// The purpose of a goal that it is given in this round.
+    pub(super) purpose: Purpose,
+    /// Whether it may be moved or divided for balance in this round.
     pub(super) is_free: bool,
+    pub(super) may_go_home: bool,
 }
 
 impl Item<'_> {
     /// The cost of its leader, and that of a follower.
     fn costs(&self) -> (u64, u64) {
-        let RangeLoad { requests, copy_reads, entries, keys, .. } = self.heat.load;
-        let [requests, entries, keys] = [requests.saturating_sub(copy_reads), entries, keys].map(u64::from);
-        match self.range.id() {
-            ORACLE_RANGE => (ORACLE.0 * requests, ORACLE.1 * requests),
-            _ => (REQUEST * requests + ENTRY.0 * entries + KEY * keys, ENTRY.1 * entries + KEY * keys),
-        }
+        (self.heat.cost.leader as u64, self.heat.cost.follower as u64)
     }
 
     /// The cost of each voter once `goal` is reached.
@@ -122,8 +119,7 @@ impl<'a> Scales<'a> {
             if let Some(swap) = item.goal.swap.filter(|swap| item.range.descriptor.replica_on(swap.to).is_none()) {
                 space.add(swap.to, item.range.bytes);
             }
-            let callers = item.heat.load.callers.iter().filter(|_| item.range.id() != ORACLE_RANGE);
-            let sent = callers.map(|(node, rate)| (*node, GATEWAY * u64::from(*rate)));
+            let sent = item.heat.cost.gateways.iter().map(|(node, cost)| (*node, *cost as u64));
             sent.chain(item.shares(item.goal)).for_each(|(node, cost)| *loads.entry(node).or_default() += cost);
         }
         let is_open = |node: NodeId| survey.is_fit(node) && reports.has_room(node);
@@ -247,7 +243,7 @@ impl<'a> Scales<'a> {
             // A range that has to wait may yet make the difference.
             let has_left = |item: &Item| item.goal.leader.unwrap_or(item.range.leader) != node;
             let is_stuck = places.iter().all(|at| items[*at].is_free || has_left(&items[*at]));
-            let least = strains.level() / if is_stuck { TOLERANCE } else { 2 };
+            let least = strains.level() / if is_stuck { DIVIDED.1 } else { DIVIDED.0 };
             divisions.extend(self.divide(node, items, &places, least, strains));
         }
         divisions
@@ -292,7 +288,7 @@ impl<'a> Scales<'a> {
             return None;
         }
         let (is_heavy, leads) = (strains.is_heavy(node, load), node == range.leader);
-        let bound = if is_heavy { load } else { level - level / TOLERANCE / 2 };
+        let bound = if is_heavy { load } else { level - level / MARGIN.0 };
         let takers = || {
             let lighter = self.open.iter().take_while(move |(load, _)| *load < bound);
             let takers = lighter.filter(move |(load, to)| is_heavy || strains.is_light(*to, *load)).map(|(_, to)| *to);

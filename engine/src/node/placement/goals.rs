@@ -1,6 +1,6 @@
 //! Keeps the moves for load that are under way, and makes a range wait after each (pure). `balance.rs` chooses them.
 
-use super::balance::{Item, choose};
+use super::balance::{Item, Purpose, choose};
 use super::heat::{Heat, Heats};
 use super::strain::Strains;
 use super::survey::{Goal, LedRange, Survey, voters_among};
@@ -21,7 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 pub(super) struct Goals {
     /// Each with its deadline.
     pending: BTreeMap<RangeId, (Goal, Instant)>,
-    made: Waits<RangeId>,
+    made: Waits<(RangeId, Purpose)>,
     strains: Strains,
 }
 
@@ -57,16 +57,18 @@ impl Goals {
         now: Instant,
     ) -> BTreeMap<RangeId, u32> {
         let item = |(range, heat): (&'a LedRange, &'a Heat)| {
-            let is_ready = !self.pending.contains_key(&range.id()) && self.made.is_over(&range.id(), WAIT, now);
-            let is_free = is_ready && heat.is_current(now) && !range.descriptor.is_joint();
-            Item { range, heat, goal: self.of(range.id()), is_free }
+            let is_ready =
+                !self.pending.contains_key(&range.id()) && heat.is_current(now) && !range.descriptor.is_joint();
+            let may_move = |purpose| is_ready && self.made.is_over(&(range.id(), purpose), WAIT, now);
+            let (is_free, may_go_home) = (may_move(Purpose::Balance), may_move(Purpose::Home));
+            Item { range, heat, goal: self.of(range.id()), purpose: Purpose::Balance, is_free, may_go_home }
         };
         let used = survey.ranges.iter().filter_map(|range| Some((range, heats.0.get(&range.id())?)));
         let mut items = Vec::from_iter(used.map(item));
         let divisions = choose(survey, reports, &mut items, &mut self.strains, now);
         for item in items.iter().filter(|item| item.goal != Goal::default()) {
             self.pending.entry(item.range.id()).or_insert_with(|| {
-                self.made.note_move(item.range.id(), now);
+                self.made.note_move((item.range.id(), item.purpose), now);
                 (item.goal, now + PATIENCE)
             });
         }

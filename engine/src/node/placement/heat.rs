@@ -3,6 +3,7 @@
 //! A leader's measurements begin anew with each move and each split. Meanwhile the planner keeps the last ones, so that the load does
 //! not seem to vanish, and the balance of bytes does not undo what the balance of load has done.
 
+use super::cost::Cost;
 use super::survey::Survey;
 use super::traffic::{LoadReports, RangeLoad};
 use quorate_net::runtime::Instant;
@@ -24,6 +25,7 @@ pub(super) struct Heat {
     span: Span,
     generation: u64,
     pub(super) load: RangeLoad,
+    pub(super) cost: Cost,
     /// When it last had the load of a warm range, if it still counts as one.
     warm: Option<Instant>,
     /// The main caller, and when it last had its share.
@@ -80,8 +82,9 @@ impl Heats {
                 return true;
             }
             for piece in pieces.iter().map(|piece| &piece.descriptor) {
-                let (span, load) = (piece.span.clone(), heat.load.part(pieces.len() as u32));
-                heirs.push((piece.id, Heat { span, generation: piece.generation, load, ..*heat }));
+                let (span, count) = (piece.span.clone(), pieces.len() as u32);
+                let (load, cost) = (heat.load.part(count), heat.cost.part(count));
+                heirs.push((piece.id, Heat { span, generation: piece.generation, load, cost, ..*heat }));
             }
             false
         });
@@ -91,15 +94,17 @@ impl Heats {
     }
 
     pub(super) fn learn(&mut self, survey: &Survey, reports: &LoadReports, now: Instant) {
-        for range in &survey.ranges {
-            let descriptor = &range.descriptor;
-            let Some(load) = reports.of(range).filter(|load| load.requests > 0 || self.0.contains_key(&descriptor.id))
-            else {
-                continue;
-            };
-            let (warm, home) = self.0.get(&descriptor.id).map_or((None, None), |heat| (heat.warm, heat.home));
+        let measured = Vec::from_iter(survey.ranges.iter().filter_map(|range| {
+            let load = reports.of(range).filter(|load| load.requests > 0 || self.0.contains_key(&range.id()))?;
+            Some((&range.descriptor, load, Cost::of(range.id(), load)))
+        }));
+        self.follow_pace(measured.iter().map(|(descriptor, _, cost)| (descriptor.id, cost)));
+        for (descriptor, load, new) in measured {
+            let known = self.0.remove(&descriptor.id).map(|heat| (heat.warm, heat.home, heat.cost));
+            let (warm, home, mut cost) = known.unwrap_or_default();
+            cost.add(new);
             let (span, generation) = (descriptor.span.clone(), descriptor.generation);
-            let mut heat = Heat { span, generation, load: load.clone(), warm, home };
+            let mut heat = Heat { span, generation, load: load.clone(), cost, warm, home };
             // Every transaction needs the system's ranges, so they count as load but do not move for it.
             if descriptor.id >= FIRST_USER_RANGE {
                 heat.judge(survey.warm, now);
@@ -111,5 +116,15 @@ impl Heats {
             heat.home = heat.home.filter(|(_, confirmed)| now < *confirmed + HOME_LASTS.1);
             heat.load.requests > 0 || heat.is_warm() || heat.home.is_some()
         });
+    }
+
+    /// Scales all means to the present pace of the whole cluster. Means of different ages could not be compared otherwise.
+    fn follow_pace<'a>(&mut self, measured: impl Iterator<Item = (RangeId, &'a Cost)>) {
+        let pairs = measured.filter_map(|(range, new)| Some((&self.0.get(&range)?.cost, new)));
+        let alike = pairs.filter(|(mean, new)| mean.is_like(new));
+        let (before, now) = alike.fold((0.0, 0.0), |sums, (mean, new)| (sums.0 + mean.total(), sums.1 + new.total()));
+        if before > 0.0 {
+            self.0.values_mut().for_each(|heat| heat.cost.scale(now / before));
+        }
     }
 }

@@ -20,6 +20,7 @@
 //! | `replicas.rs` | repairs replicas, and balances them by bytes (pure) |
 //! | `leaders.rs` | places leaders (pure) |
 //! | `heat.rs` | the load and the main caller of each range, across moves and splits (pure) |
+//! | `cost.rs` | the work that this load causes at each node, and its mean over time (pure) |
 //! | `balance.rs` | chooses moves and divisions for load (pure) |
 //! | `strain.rs` | when loads differ enough for them (pure) |
 //! | `goals.rs` | those moves while they are under way (pure) |
@@ -42,6 +43,7 @@
 
 mod balance;
 mod copies;
+mod cost;
 mod cuts;
 mod dividing;
 mod goals;

@@ -36,6 +36,9 @@ const INCOMING: u64 = 64 << 20;
 const REPAIRING: (u64, u64) = (256 << 20, 2 << 20);
 /// A move must gain this fraction (1/n) of the fuller node's load, since sizes are estimates and change all the time.
 const HYSTERESIS: u64 = 20;
+/// It must also gain this fraction (1/n) of that node's warm ranges. They grow, split and move by themselves, and the few other ranges
+/// would chase every change.
+const WARM_HYSTERESIS: u64 = 4;
 /// A range is split for balance only if two nodes differ by more than this fraction (1/n) of the fuller one, and these bytes.
 const UNEVEN: (u64, u64) = (6, 8 << 20);
 
@@ -104,6 +107,8 @@ struct Planner<'a> {
     /// See [`REPAIRING`].
     repairing: u64,
     loads: BTreeMap<NodeId, Load>,
+    /// The part of each node's load that the balance of load holds there.
+    held: BTreeMap<NodeId, Load>,
     /// The live nodes, by locality.
     domains: BTreeMap<&'a Locality, Vec<NodeId>>,
 }
@@ -115,7 +120,8 @@ impl<'a> Planner<'a> {
             domains.entry(locality).or_default().push(*node);
         }
         let (copies, is_complete) = (survey.copies(), survey.is_complete());
-        let mut planner = Planner { survey, copies, is_complete, repairing: 0, loads: BTreeMap::new(), domains };
+        let (loads, held) = Default::default();
+        let mut planner = Planner { survey, copies, is_complete, repairing: 0, loads, held, domains };
         for range in &survey.ranges {
             let voters = range.descriptor.replicas.iter().filter(|replica| replica.role == ReplicaRole::Voter);
             if voters.count() < voters_among(copies) {
@@ -123,6 +129,9 @@ impl<'a> Planner<'a> {
             }
             for replica in range.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Outgoing) {
                 planner.count(range, replica.node, replica.role);
+                if planner.is_held(range, replica.node) {
+                    *planner.held.entry(replica.node).or_default().like_mut(range) += weight(range);
+                }
             }
         }
         planner
@@ -372,7 +381,8 @@ impl<'a> Planner<'a> {
         // Every transaction needs the system's ranges, so they do not move for load.
         let will_split = range.bytes > self.survey.range_size && !range.is_indivisible;
         let is_movable = range.descriptor.id >= FIRST_USER_RANGE && !will_split && !self.is_held(range, from);
-        (spread > 0 || (is_movable && evens_out(range, fuller, emptier)))
+        let unsteady = self.held.get(&from).map_or(0, |held| held.like(range)) / WARM_HYSTERESIS;
+        (spread > 0 || (is_movable && evens_out(range, fuller, emptier + unsteady)))
             .then_some((spread, fuller.saturating_sub(emptier)))
     }
 

@@ -1,8 +1,8 @@
 //! Decides when the loads of nodes differ enough to act (pure).
 //!
 //! Rates vary by chance, so a small deviation from the even level must last: each node has a cumulative sum of its excess (Page,
-//! Biometrika 1954). Once a move is due, the tolerance is halved for a while. The balance then ends well inside the usual one, and not
-//! at its edge, where chance would soon cause another move.
+//! Biometrika 1954). The first move begins a *pass*, in which the tolerance is narrow. The balance then ends well inside the usual one,
+//! and not at its edge, where chance would soon cause another move. The sums begin anew after each pass.
 
 use super::traffic::WINDOW;
 use quorate_net::runtime::Instant;
@@ -10,12 +10,12 @@ use quorate_storage::NodeId;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The fraction (1/n) of the level by which a node may differ from it.
-pub(super) const TOLERANCE: u64 = 8;
-/// The sum at which a node is strained, in levels times seconds. Half a level too much takes 8 s, and a fifth 40 s.
+/// The fraction (1/n) of the level by which a node may differ from it, and that during a pass.
+const TOLERANCE: (u64, u64) = (6, 16);
+/// The sum at which a node is strained, in levels times seconds. Half a level too much takes 9 s, and a quarter 36 s.
 const STRAINED: f64 = 3.0;
-/// How long the tolerance is halved: long enough to divide a range, measure its pieces and move them.
-const THOROUGH: Duration = Duration::from_secs(40);
+/// A pass ends after this time without a move, which is enough to measure the pieces of a divided range, and after this time in all.
+const PASS: (Duration, Duration) = (Duration::from_secs(25), Duration::from_secs(80));
 
 /// The deviations of the nodes from the level.
 #[derive(Debug, Default)]
@@ -23,7 +23,8 @@ pub(super) struct Strains {
     /// For each node, how far and for how long its load has been above the tolerance, and below it.
     sums: BTreeMap<NodeId, [f64; 2]>,
     level: u64,
-    thorough_until: Option<Instant>,
+    /// The times of the first and the last move of the present pass.
+    pass: Option<(Instant, Instant)>,
 }
 
 impl Strains {
@@ -34,17 +35,19 @@ impl Strains {
 
     pub(super) fn add_window(&mut self, loads: &BTreeMap<NodeId, u64>, level: u64, now: Instant) {
         self.level = level;
-        self.thorough_until.take_if(|until| now >= *until);
+        if self.pass.take_if(|(first, last)| now >= *last + PASS.0 || now >= *first + PASS.1).is_some() {
+            self.sums.clear();
+        }
         for (node, load) in loads {
             let deviation = *load as f64 / level.max(1) as f64 - 1.0;
             for (sum, excess) in self.sums.entry(*node).or_default().iter_mut().zip([deviation, -deviation]) {
-                *sum = (*sum + (excess - 1.0 / TOLERANCE as f64) * WINDOW.as_secs_f64()).clamp(0.0, STRAINED);
+                *sum = (*sum + (excess - 1.0 / TOLERANCE.0 as f64) * WINDOW.as_secs_f64()).clamp(0.0, STRAINED);
             }
         }
     }
 
     pub(super) fn note_move(&mut self, now: Instant) {
-        self.thorough_until.get_or_insert(now + THOROUGH);
+        self.pass.get_or_insert((now, now)).1 = now;
     }
 
     /// Whether a node should shed load.
@@ -59,9 +62,9 @@ impl Strains {
 
     /// The deviation that is tolerated on one side of the level; `None` if any is.
     fn tolerance(&self, node: NodeId, side: usize) -> Option<u64> {
-        match self.thorough_until {
-            Some(_) => Some(self.level / TOLERANCE / 2),
-            None => self.sums.get(&node).filter(|sums| sums[side] >= STRAINED).map(|_| self.level / TOLERANCE),
+        match self.pass {
+            Some(_) => Some(self.level / TOLERANCE.1),
+            None => self.sums.get(&node).filter(|sums| sums[side] >= STRAINED).map(|_| self.level / TOLERANCE.0),
         }
     }
 }

@@ -19,6 +19,8 @@ struct Model {
     memory: Memory,
     loads: BTreeMap<RangeId, RangeLoad>,
     saturated: BTreeSet<NodeId>,
+    /// The percentage by which a range's rates may differ from window to window.
+    noise: u64,
     now: Instant,
     rng: StdRng,
 }
@@ -49,7 +51,8 @@ impl Model {
         (survey.warm, survey.allows_copies) = (WARM, true);
         survey.grow_to(3.min(nodes));
         let (memory, loads, saturated) = Default::default();
-        let mut model = Model { survey, memory, loads, saturated, now: Instant::now(), rng: StdRng::seed_from_u64(1) };
+        let mut model =
+            Model { survey, memory, loads, saturated, noise: 8, now: Instant::now(), rng: StdRng::seed_from_u64(1) };
         (4..=nodes).for_each(|node| model.join(node));
         model
     }
@@ -72,7 +75,7 @@ impl Model {
         let mut reports = BTreeMap::from_iter(self.survey.nodes.keys().map(|node| (*node, report(node))));
         for range in &self.survey.ranges {
             let Some(mut load) = self.loads.get(&range.id()).cloned() else { continue };
-            let percent = self.rng.random_range(92..=108);
+            let percent = self.rng.random_range(100 - self.noise..=100 + self.noise);
             let rates = [&mut load.requests, &mut load.entries, &mut load.keys].into_iter();
             for rate in rates.chain(load.callers.iter_mut().map(|(_, rate)| rate)) {
                 *rate = (u64::from(*rate) * percent / 100) as u32;
@@ -172,6 +175,21 @@ fn a_busy_table_spreads_over_all_nodes_and_then_over_a_new_one() {
 }
 
 #[test]
+fn rates_that_vary_widely_move_nothing_and_hide_no_real_change() {
+    let mut model = Model::new(9, [MIB; 27]);
+    model.noise = 20;
+    let home = |id: u64| id % 9 + 1;
+    model.loads.extend((4..31).map(|id| (RangeId(id), load([home(id)], 300, 10))));
+    model.settle();
+    assert_eq!(model.run(600), 0);
+    assert!(model.unevenness() < 1.15, "{}", model.unevenness());
+    model.loads.insert(RangeId(4), load(1..=9, 300, 10));
+    assert!(model.unevenness() > 1.5, "{}", model.unevenness());
+    model.settle();
+    assert!(model.unevenness() < 1.2, "{}", model.unevenness());
+}
+
+#[test]
 fn no_range_is_divided_where_that_only_costs() {
     let ranges_after = |nodes, load, saturated: &[u64]| {
         let mut model = Model::new(nodes, [MIB]);
@@ -211,6 +229,20 @@ fn ranges_go_to_their_callers_and_stay_whatever_their_sizes() {
             model.run(100);
             assert!((4..13).all(|id| model.range(id).leader.0 == home(id)), "a pause of the clients moves no leader");
         }
+    }
+}
+
+#[test]
+fn an_idle_range_does_not_chase_the_sizes_of_warm_ones() {
+    let mut model = Model::new(6, [40, 40, 40, 40, 40, 40, 2].map(|size| size * MIB));
+    model.loads.extend((4..10).map(|id| (RangeId(id), load([id - 3], 500, 10))));
+    model.settle();
+    for _ in 0..20 {
+        // Old versions gather until a compaction drops them.
+        for range in &mut model.survey.ranges[USER..USER + 6] {
+            range.bytes = model.rng.random_range(36..=44) * MIB;
+        }
+        assert_eq!(model.run(10), 0);
     }
 }
 

@@ -1,0 +1,97 @@
+//! The work that a range causes at each node, and its mean over time (pure).
+//!
+//! A leader's rates cover some seconds, and vary by more than a move gains. A balance that followed them would never end, so it goes by
+//! their mean. That begins anew after a clear change, so a real shift of the load is seen as soon as without it.
+
+use super::traffic::RangeLoad;
+use quorate_storage::{NodeId, ORACLE_RANGE, RangeId};
+use std::collections::BTreeMap;
+
+/// The cost of a request at its leader. Only the ratios of these costs matter.
+const REQUEST: f64 = 4.0;
+/// The cost of a request at its gateway, with its share of the statement.
+const GATEWAY: f64 = 8.0;
+/// The cost of an entry at the leader, and at a follower. So a follower pays half of what the leader pays for an update by key.
+const ENTRY: (f64, f64) = (22.0, 14.0);
+/// The cost of a written key at each replica.
+const KEY: f64 = 2.0;
+/// The cost of a request to the oracle at its leader, and at each voter, which confirms some of them.
+const ORACLE: (f64, f64) = (6.0, 1.0);
+
+/// The mean is over all windows since it began, until they are so many. From then on, older ones fade.
+const MOST_WINDOWS: u32 = 20;
+/// Two costs differ clearly if their difference exceeds this share of their sum, as with 3 and 5.
+const CLEAR: f64 = 0.25;
+
+/// The cost of one range in each minute.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Cost {
+    pub(super) leader: f64,
+    pub(super) follower: f64,
+    pub(super) gateways: BTreeMap<NodeId, f64>,
+    /// The number of measurements of which this is the mean.
+    windows: u32,
+}
+
+impl Cost {
+    /// The cost by one measurement.
+    pub(super) fn of(range: RangeId, load: &RangeLoad) -> Cost {
+        let [requests, entries, keys] =
+            [load.requests.saturating_sub(load.copy_reads), load.entries, load.keys].map(f64::from);
+        if range == ORACLE_RANGE {
+            return Cost { leader: ORACLE.0 * requests, follower: ORACLE.1 * requests, windows: 1, ..Cost::default() };
+        }
+        Cost {
+            leader: REQUEST * requests + ENTRY.0 * entries + KEY * keys,
+            follower: ENTRY.1 * entries + KEY * keys,
+            gateways: load.callers.iter().map(|(node, rate)| (*node, GATEWAY * f64::from(*rate))).collect(),
+            windows: 1,
+        }
+    }
+
+    /// The cost of one of so many equal pieces. It is a guess, which the first measurement replaces.
+    pub(super) fn part(&self, pieces: u32) -> Cost {
+        let mut part = Cost { windows: 0, ..self.clone() };
+        part.scale(f64::from(pieces).recip());
+        part
+    }
+
+    pub(super) fn scale(&mut self, factor: f64) {
+        for cost in [&mut self.leader, &mut self.follower].into_iter().chain(self.gateways.values_mut()) {
+            *cost *= factor;
+        }
+    }
+
+    /// The cost of the leader and of all gateways.
+    pub(super) fn total(&self) -> f64 {
+        self.leader + self.at_gateways()
+    }
+
+    fn at_gateways(&self) -> f64 {
+        self.gateways.values().sum()
+    }
+
+    /// Whether a new measurement may differ from this mean by chance alone.
+    pub(super) fn is_like(&self, new: &Cost) -> bool {
+        let is_near = |common: f64, sum: f64| sum - 2.0 * common <= CLEAR * sum;
+        let common = self.gateways.iter().filter_map(|(node, cost)| Some(cost.min(*new.gateways.get(node)?))).sum();
+        self.windows > 0
+            && is_near(self.leader.min(new.leader), self.leader + new.leader)
+            && is_near(common, self.at_gateways() + new.at_gateways())
+    }
+
+    /// Takes a new measurement into the mean.
+    pub(super) fn add(&mut self, mut new: Cost) {
+        if !self.is_like(&new) {
+            *self = new;
+            return;
+        }
+        self.windows = MOST_WINDOWS.min(self.windows + 1);
+        let weight = f64::from(self.windows).recip();
+        self.scale(1.0 - weight);
+        new.scale(weight);
+        self.leader += new.leader;
+        self.follower += new.follower;
+        new.gateways.into_iter().for_each(|(node, cost)| *self.gateways.entry(node).or_default() += cost);
+    }
+}
