@@ -98,7 +98,7 @@ impl Measurement<'_> {
         let mut clients = Clients::start(target, self.setup, Duration::ZERO);
         let committed = clients.committed();
         let tell = |now: &Placement| {
-            now.news().iter().for_each(|news| tracing::debug!("{news}"));
+            now.news().iter().for_each(|news| tracing::info!("{news}"));
             self.tell(format!("placing: {now}"));
         };
         // One node places nothing, but waits as well: it must not be measured amid the compactions that follow the loading.

@@ -71,7 +71,7 @@ pub(super) struct ScaleArgs {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     runs: u8,
     /// The time of one measurement
-    #[arg(long, value_name = "TIME", default_value = "4s", value_parser = positive)]
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = positive)]
     duration: Duration,
     /// The time without a move after which the ranges count as placed
     #[arg(long, value_name = "TIME", default_value = "25s", value_parser = units::duration)]
