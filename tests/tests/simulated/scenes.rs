@@ -74,15 +74,16 @@ fn tables_that_all_nodes_keep_updating_are_analyzed_about_once_a_minute() {
         let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
         let db = |at| world.running(at).unwrap().0.db();
         let tables = "CREATE TABLE t (a int, b int) PARTITION BY LIST (a); CREATE TABLE p PARTITION OF t DEFAULT; \
-            INSERT INTO t SELECT n % 3, 0 FROM generate_series(1, 750) n; ANALYZE t";
+            INSERT INTO t SELECT n % 3, 0 FROM generate_series(1, 750) n; CREATE TABLE queue (a int); ANALYZE t, queue";
         db(0).batch(tables).await.unwrap();
         for at in (0..3).cycle().take(120) {
             db(at).batch(&format!("UPDATE t SET b = b + 1 WHERE a = {at}")).await.unwrap();
+            db(0).batch("INSERT INTO queue SELECT generate_series(1, 50); DELETE FROM queue").await.unwrap();
             tokio::time::sleep(Duration::from_millis(700)).await;
         }
-        let sql = "SELECT sum(autoanalyze_count)::int8 FROM pg_stat_user_tables WHERE relname IN ('t', 'p')";
+        let sql = "SELECT sum(autoanalyze_count)::int8 FROM pg_stat_user_tables WHERE relname IN ('t', 'p', 'queue')";
         let (analyses,): (i64,) = db(0).query_one(sql, ()).await.unwrap();
-        assert!((1..=4).contains(&analyses), "{analyses}");
+        assert!((2..=6).contains(&analyses), "{analyses}");
         world.end().await;
     });
 }

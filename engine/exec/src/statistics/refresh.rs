@@ -116,7 +116,8 @@ impl Refresher {
         self.statistics.state.lock().tables.get(&table.id).is_some_and(|Entry { header, written, .. }| {
             let will_do = |it: &Header| {
                 let age = Duration::from_micros(now.abs_diff(it.automatic.1.max(it.manual.1)));
-                it.primary == written.primary.0 && age < CHANGING && (written.growth as f64) < CHANGING_GROWTH * it.rows
+                let has_grown = written.growth as f64 >= CHANGING_GROWTH * it.rows.max(1.0);
+                it.primary == table.primary.id.0 && age < CHANGING && !has_grown
             };
             // The count falls when another node has analyzed the table.
             (written.changed != seen.changed || has_busy_partition) && header.as_ref().is_some_and(will_do)
