@@ -54,7 +54,8 @@ pub(super) fn choose(
     strains.add_window(&scales.loads, scales.find_level(items), now);
     let count_free = |items: &[Item]| items.iter().filter(|item| item.is_free).count();
     let (free, divisions) = (count_free(items), scales.even_out(items, strains));
-    if count_free(items) < free {
+    // A move home upsets the balance too. Without a pass, a small excess would cause moves only minutes later.
+    if count_free(items) < free || items.iter().any(|item| item.purpose == Purpose::Home) {
         strains.note_move(now);
     }
     divisions

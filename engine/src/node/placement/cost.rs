@@ -95,3 +95,21 @@ impl Cost {
         new.gateways.into_iter().for_each(|(node, cost)| *self.gateways.entry(node).or_default() += cost);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_mean_evens_chance_out_and_follows_a_clear_change_at_once() {
+        let mut mean = Cost::default();
+        let mut add = |node, requests| {
+            let load = RangeLoad { requests, callers: vec![(NodeId(node), requests)], ..RangeLoad::default() };
+            mean.add(Cost::of(RangeId(4), &load));
+            (mean.leader / REQUEST).round() as u32
+        };
+        assert_eq!([120, 80, 130, 70].map(|requests| add(1, requests)), [120, 100, 110, 100]);
+        assert_eq!(add(1, 200), 200, "more requests");
+        assert_eq!(add(2, 180), 180, "another caller");
+    }
+}

@@ -153,6 +153,10 @@ impl<'a> Planner<'a> {
         self.loads.get(&node).copied().unwrap_or_default()
     }
 
+    fn held(&self, node: NodeId) -> Load {
+        self.held.get(&node).copied().unwrap_or_default()
+    }
+
     /// Whether the range is between two changes, and all its nodes are known here.
     fn may_change(&self, range: &LedRange) -> bool {
         let known = range.descriptor.replicas.iter().all(|replica| self.survey.nodes.contains_key(&replica.node));
@@ -353,6 +357,7 @@ impl<'a> Planner<'a> {
     fn too_coarse(&self) -> Option<(usize, &'a LedRange)> {
         let nodes = || self.domains.values().flatten().map(|node| (self.load(*node).large_bytes, *node));
         let ((most, from), (least, to)) = (nodes().max()?, nodes().min()?);
+        let least = most.min(least + self.held(from).large_bytes / WARM_HYSTERESIS);
         if most - least <= (most / UNEVEN.0).max(UNEVEN.1) {
             return None;
         }
@@ -381,7 +386,7 @@ impl<'a> Planner<'a> {
         // Every transaction needs the system's ranges, so they do not move for load.
         let will_split = range.bytes > self.survey.range_size && !range.is_indivisible;
         let is_movable = range.descriptor.id >= FIRST_USER_RANGE && !will_split && !self.is_held(range, from);
-        let unsteady = self.held.get(&from).map_or(0, |held| held.like(range)) / WARM_HYSTERESIS;
+        let unsteady = self.held(from).like(range) / WARM_HYSTERESIS;
         (spread > 0 || (is_movable && evens_out(range, fuller, emptier + unsteady)))
             .then_some((spread, fuller.saturating_sub(emptier)))
     }

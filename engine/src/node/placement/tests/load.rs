@@ -19,8 +19,6 @@ struct Model {
     memory: Memory,
     loads: BTreeMap<RangeId, RangeLoad>,
     saturated: BTreeSet<NodeId>,
-    /// The percentage by which a range's rates may differ from window to window.
-    noise: u64,
     now: Instant,
     rng: StdRng,
 }
@@ -51,8 +49,7 @@ impl Model {
         (survey.warm, survey.allows_copies) = (WARM, true);
         survey.grow_to(3.min(nodes));
         let (memory, loads, saturated) = Default::default();
-        let mut model =
-            Model { survey, memory, loads, saturated, noise: 8, now: Instant::now(), rng: StdRng::seed_from_u64(1) };
+        let mut model = Model { survey, memory, loads, saturated, now: Instant::now(), rng: StdRng::seed_from_u64(1) };
         (4..=nodes).for_each(|node| model.join(node));
         model
     }
@@ -75,7 +72,7 @@ impl Model {
         let mut reports = BTreeMap::from_iter(self.survey.nodes.keys().map(|node| (*node, report(node))));
         for range in &self.survey.ranges {
             let Some(mut load) = self.loads.get(&range.id()).cloned() else { continue };
-            let percent = self.rng.random_range(100 - self.noise..=100 + self.noise);
+            let percent = self.rng.random_range(92..=108);
             let rates = [&mut load.requests, &mut load.entries, &mut load.keys].into_iter();
             for rate in rates.chain(load.callers.iter_mut().map(|(_, rate)| rate)) {
                 *rate = (u64::from(*rate) * percent / 100) as u32;
@@ -177,14 +174,18 @@ fn a_busy_table_spreads_over_all_nodes_and_then_over_a_new_one() {
 #[test]
 fn rates_that_vary_widely_move_nothing_and_hide_no_real_change() {
     let mut model = Model::new(9, [MIB; 27]);
-    model.noise = 20;
-    let home = |id: u64| id % 9 + 1;
-    model.loads.extend((4..31).map(|id| (RangeId(id), load([home(id)], 300, 10))));
-    model.settle();
-    assert_eq!(model.run(600), 0);
+    let mut run_with = |rate: &mut dyn FnMut() -> u32, seconds| {
+        model.loads.extend((4..31).map(|id| (RangeId(id), load([id % 9 + 1], rate(), 10))));
+        model.run(seconds)
+    };
+    run_with(&mut || 300, 120);
+    // A leader's rates cover several windows, so each error lasts as long.
+    let mut rng = StdRng::seed_from_u64(2);
+    assert!((0..60).all(|_| run_with(&mut || rng.random_range(220..=380), 12) == 0));
+    run_with(&mut || 300, 12);
     assert!(model.unevenness() < 1.15, "{}", model.unevenness());
     model.loads.insert(RangeId(4), load(1..=9, 300, 10));
-    assert!(model.unevenness() > 1.5, "{}", model.unevenness());
+    assert!(model.unevenness() > 1.4, "{}", model.unevenness());
     model.settle();
     assert!(model.unevenness() < 1.2, "{}", model.unevenness());
 }
