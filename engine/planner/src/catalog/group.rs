@@ -53,7 +53,7 @@ impl Table {
 impl CatalogView {
     /// The table of the keys that begin with these IDs. In a group, it is found only while it has that index.
     pub fn table_of_keys(&self, storage: u32, index: u32) -> Option<&Arc<Table>> {
-        if TableKey::is_group(storage) { self.table_of_constraint(index) } else { self.table(TableId(storage)) }
+        if TableKey::is_group(storage) { self.table_of_any_index(index) } else { self.table(TableId(storage)) }
     }
 
     /// Whether several other schemas have a table of this name, as they do when each tenant has one.

@@ -146,6 +146,14 @@ async fn rows_that_a_schema_change_moves_are_sent() {
 }
 
 #[tokio::test]
+async fn single_operations_on_a_tenants_table_without_a_key_are_sent() {
+    let schema = "CREATE TABLE t (tenant int, n int) PARTITION BY LIST (tenant);
+        CREATE TABLE one PARTITION OF t FOR VALUES IN (1); CREATE PUBLICATION p FOR ALL TABLES";
+    let steps = [("INSERT INTO t VALUES (1, 1)", "+1,1"), ("UPDATE t SET n = 2", "=1,2"), ("DELETE FROM t", "-1,2")];
+    expect(schema, &steps).await;
+}
+
+#[tokio::test]
 async fn a_rewrite_is_no_truncation_and_an_undrop_adds_no_rows() {
     let schema = "CREATE TABLE t (id int PRIMARY KEY, n int);
         CREATE PUBLICATION p FOR ALL TABLES WITH (publish = 'insert, delete')";

@@ -87,6 +87,8 @@ pub struct CatalogView {
     names: OrdMap<(NameKind, u32), OrdMap<String, u32>>,
     /// For each index and constraint, the descriptor that holds it.
     holders: OrdMap<u32, u32>,
+    /// For each index over a hidden row id, its table. Such an index is no member, since no statement can name it.
+    hidden_indexes: OrdMap<u32, u32>,
     /// The names of constraints that are no indexes, with their schema and id.
     constraint_names: OrdSet<(SchemaId, String, u32)>,
     /// The hashes of names of more than 63 bytes, each with the descriptor that has it.
@@ -253,6 +255,7 @@ impl CatalogView {
         self.holders.extend(descriptor.members().into_iter().map(|member| (member, id)));
         self.constraint_names.extend(constraint_names(&*descriptor));
         let shared = Shared::new(descriptor);
+        self.hidden_indexes.extend(hidden_index(&shared).map(|index| (index, id)));
         self.owned_sequences.extend(owned_sequence(&shared));
         self.long_names.extend(long_names::entries_of(&shared));
         self.unresolved.extend(has_unresolved_sql(&shared).then_some(id));
@@ -272,6 +275,9 @@ impl CatalogView {
         }
         for member in descriptor.members() {
             self.holders.remove(&member);
+        }
+        if let Some(index) = hidden_index(&descriptor) {
+            self.hidden_indexes.remove(&index);
         }
         for name in constraint_names(&*descriptor) {
             self.constraint_names.remove(&name);
@@ -341,6 +347,10 @@ fn has_unresolved_sql(descriptor: &Shared) -> bool {
 fn owned_sequence(descriptor: &Shared) -> Option<(u32, u32)> {
     let sequence = Sequence::within(descriptor)?;
     Some((sequence.owned_by?.0.0, sequence.id.0))
+}
+
+fn hidden_index(descriptor: &Shared) -> Option<u32> {
+    Table::within(descriptor).filter(|table| !table.has_primary_key()).map(|table| table.primary.id.0)
 }
 
 fn constraint_names(descriptor: &dyn Described) -> Vec<(SchemaId, String, u32)> {
@@ -427,6 +437,11 @@ impl CatalogView {
     pub fn table_of_constraint(&self, oid: u32) -> Option<&Arc<Table>> {
         self.note(|| Lookup::Id(oid));
         self.get(*self.holders.get(&oid)?)
+    }
+
+    /// The table of an index, even of one over a hidden row id.
+    pub(super) fn table_of_any_index(&self, index: u32) -> Option<&Arc<Table>> {
+        self.table_of_constraint(index).or_else(|| self.get(*self.hidden_indexes.get(&index)?))
     }
 
     /// The sequences that belong to the columns of a table, in the order of the columns' ids.
