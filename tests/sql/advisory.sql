@@ -29,6 +29,10 @@ SELECT pg_advisory_lock(1)
 ----
 ERROR 55P03: canceling statement due to lock timeout
 
+RESET lock_timeout
+----
+RESET
+
 a:
 SELECT pg_advisory_unlock(1)
 ----

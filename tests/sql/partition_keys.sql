@@ -286,6 +286,7 @@ CREATE TABLE
 ALTER TABLE
 INSERT 0 1
 
+-- Quorate only: as above.
 INSERT INTO doubled VALUES (2, 5)
 ----
 ERROR 23514: new row for relation "doubled_2" violates partition constraint
