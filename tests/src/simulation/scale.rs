@@ -1,5 +1,5 @@
 //! Three nodes with many ranges grow to many nodes: the cluster must even out within minutes, and then stand still.
-//! Then it serves clients ([`capacity`]).
+//! Then it serves clients (`capacity.rs`).
 
 use super::accounts::{self, Demand};
 use super::{Plan, World};
