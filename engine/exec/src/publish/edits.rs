@@ -145,8 +145,9 @@ impl Edits {
             }
         }
         let place = |catalog: &CatalogView, id| catalog.table(TableId(id)).map(|it| (it.primary.id, it.partition_of));
-        if edited.iter().any(|id| place(before, *id) != place(after, *id)) {
-            let tables = leaves(catalogs, edited);
+        if statement.truncation.is_some() || edited.iter().any(|id| place(before, *id) != place(after, *id)) {
+            let mut tables = leaves(catalogs, edited);
+            tables.extend(edited.iter().filter(|_| statement.truncation.is_some()));
             let [before, after] = catalogs.map(|catalog| wanted.select_among(catalog.clone(), tables.iter().copied()));
             let transition = Transition::of_statement(&before?, &after?, statement, edited);
             self.transitions.extend((!transition.is_empty()).then_some(transition));

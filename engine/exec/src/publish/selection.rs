@@ -19,9 +19,11 @@ pub(super) struct Selection {
     pub catalog: Arc<CatalogView>,
     /// Only tables that store rows, by id.
     pub members: BTreeMap<u32, Member>,
+    /// Those of the chosen partitioned tables under whose names rows are sent, by id.
+    pub roots: BTreeMap<u32, Member>,
 }
 
-/// A table that stores rows, and the way in which they are published.
+/// A table, and the way in which its rows are published.
 #[derive(Clone)]
 pub(super) struct Member {
     pub catalog: Arc<CatalogView>,
@@ -40,21 +42,28 @@ impl Wanted {
         Ok(Wanted { database, publications: names.iter().map(find).collect::<Result<_>>()? })
     }
 
-    /// The published tables of a catalog.
+    /// The published tables of a catalog that store rows.
     pub fn select(&self, catalog: Arc<CatalogView>) -> Result<Selection> {
-        let tables = Vec::from_iter(catalog.tables_of(self.database).map(|table| table.id.0));
+        let has_rows = |table: &&Arc<Table>| table.partitioning.is_none();
+        let tables = Vec::from_iter(catalog.tables_of(self.database).filter(has_rows).map(|table| table.id.0));
         self.select_among(catalog, tables.into_iter())
     }
 
-    /// Like [`Wanted::select`], for some tables.
+    /// Like [`Wanted::select`], for some tables, which may be partitioned.
     pub fn select_among(&self, catalog: Arc<CatalogView>, tables: impl Iterator<Item = u32>) -> Result<Selection> {
-        let (publications, mut members) = (self.publications(&catalog), BTreeMap::new());
-        for table in tables.filter_map(|id| catalog.table(TableId(id))).filter(|it| it.partitioning.is_none()) {
-            if let Some(published) = catalog.published(&publications, table)? {
-                members.insert(table.id.0, Member { catalog: catalog.clone(), table: table.clone(), published });
+        let publications = self.publications(&catalog);
+        let (mut members, mut roots) = (BTreeMap::new(), BTreeMap::new());
+        for table in tables.filter_map(|id| catalog.table(TableId(id))) {
+            let has_rows = table.partitioning.is_none();
+            if (has_rows || publications.iter().any(|it| it.own_source(&catalog, table).is_some()))
+                && let Some(published) = catalog.published(&publications, table)?
+                && (has_rows || published.table.id == table.id)
+            {
+                let member = Member { catalog: catalog.clone(), table: table.clone(), published };
+                if has_rows { &mut members } else { &mut roots }.insert(table.id.0, member);
             }
         }
-        Ok(Selection { catalog, members })
+        Ok(Selection { catalog, members, roots })
     }
 
     /// Like [`Wanted::select`], for one table.

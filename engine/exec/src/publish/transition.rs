@@ -42,7 +42,7 @@ pub(super) struct Transition {
 impl Transition {
     /// The transition of changes that have no record.
     pub fn between(before: &Selection, after: &Selection) -> Transition {
-        Transition::of(before, after, &|_| true, &|_| true)
+        Transition::of(before, after, &|_| true, &|_| true, &BTreeSet::new())
     }
 
     /// The transition of a statement that has edited these descriptors.
@@ -56,7 +56,9 @@ impl Transition {
             order.contains_key(&member.target()) && now.is_some_and(|now| now.target() == member.target())
         };
         let may_lose = |member: &Member| statement.truncation.is_some() || !has_record(member);
-        let mut transition = Transition::of(before, after, &may_lose, &may_truncate);
+        let is_partitioned = |id: &u32| before.catalog.table(TableId(*id)).is_some_and(|it| it.partitioning.is_some());
+        let parents = edited.iter().copied().filter(|id| statement.truncation.is_some() && is_partitioned(id));
+        let mut transition = Transition::of(before, after, &may_lose, &may_truncate, &parents.collect());
         transition.loaded.retain(|member| !has_record(member));
         transition.truncated.indirect_sort_by_key(|member| order.get(&member.target()).copied());
         Transition { time: statement.time, truncation: statement.truncation.unwrap_or_default(), ..transition }
@@ -76,21 +78,40 @@ impl Transition {
         self.loaded.iter().zip((self.emptied.len() as u64..).map(|number| Watch { time: self.time, number })).collect()
     }
 
+    /// `parents` are the partitioned tables that were truncated, which their descriptors do not show.
     fn of(
         before: &Selection,
         after: &Selection,
         may_lose: &dyn Fn(&Member) -> bool,
         may_truncate: &dyn Fn(&Member) -> bool,
+        parents: &BTreeSet<u32>,
     ) -> Transition {
         let mut transition = Transition::default();
-        let by_target = members_by_target(before);
+        let mut by_target = members_by_target(before);
         let loses_rows = |it: &&Member| may_lose(it) && has_lost_rows(it, before, after) && sends_loss(it, after);
         let is_whole = |members: &Vec<&Member>| {
             members.iter().all(|member| loses_rows(member) && may_truncate(member) && needs_truncate(member, after))
         };
         let mut whole: BTreeSet<u32> = by_target.iter().filter(|(_, it)| is_whole(it)).map(|(id, _)| *id).collect();
+        // A table without partitions has no rows to lose, but the consumer's table may refer to the others.
+        for (id, root) in &before.roots {
+            if parents.contains(id) && root.published.publishes(Operation::Truncate) && !by_target.contains_key(id) {
+                by_target.insert(*id, vec![root]);
+                whole.insert(*id);
+            }
+        }
+        let is_truncated_unseen = |old: &Table| {
+            let is_sent = before.members.contains_key(&old.id.0) || before.roots.contains_key(&old.id.0);
+            !is_sent
+                && (parents.contains(&old.id.0) || after.catalog.table(old.id).is_some_and(|it| is_truncated(old, it)))
+        };
+        // Each table that refers to one of the Truncate must be in it too, or be truncated and not published.
         loop {
-            let is_free = |id: &u32| by_target[id].iter().all(|it| has_no_referrer_outside(it, &whole, before, after));
+            let is_inside = |referrer: &Table| {
+                lineage(&before.catalog, referrer).any(|above| whole.contains(&above.id.0))
+                    || is_truncated_unseen(referrer)
+            };
+            let is_free = |id: &u32| by_target[id].iter().all(|member| referrers(member).all(is_inside));
             let free: BTreeSet<u32> = whole.iter().copied().filter(is_free).collect();
             if std::mem::replace(&mut whole, free).len() == whole.len() {
                 break;
@@ -192,13 +213,8 @@ fn is_reshaped(old: &Table, new: &Table) -> bool {
     old.primary.id != new.primary.id && !is_truncated(old, new)
 }
 
-/// Whether each table with a foreign key to this one is in the Truncate of `whole`, or is not published and was truncated too.
-fn has_no_referrer_outside(member: &Member, whole: &BTreeSet<u32>, before: &Selection, after: &Selection) -> bool {
-    let mut referrers = lineage(&before.catalog, &member.table).flat_map(|table| &table.referenced_by);
-    referrers.all(|reference| {
-        let Some(old) = before.catalog.table(reference.child) else { return true };
-        lineage(&before.catalog, old).any(|above| whole.contains(&above.id.0))
-            || !before.members.contains_key(&old.id.0)
-                && after.catalog.table(old.id).is_some_and(|it| is_truncated(old, it))
-    })
+/// The tables with a foreign key to this one.
+fn referrers(member: &Member) -> impl Iterator<Item = &Table> {
+    let references = lineage(&member.catalog, &member.table).flat_map(|table| &table.referenced_by);
+    references.filter_map(|reference| member.catalog.table(reference.child).map(|table| &**table))
 }

@@ -146,6 +146,18 @@ async fn rows_that_a_schema_change_moves_are_sent() {
 }
 
 #[tokio::test]
+async fn a_truncation_that_reaches_a_partitioned_referrer_is_sent() {
+    let tables = "CREATE TABLE up (id int PRIMARY KEY);
+        CREATE TABLE down (id int PRIMARY KEY REFERENCES up) PARTITION BY LIST (id);
+        CREATE PUBLICATION p FOR TABLE up, down";
+    let partition = "CREATE TABLE one PARTITION OF down FOR VALUES IN (1); TRUNCATE up CASCADE";
+    let steps = [("TRUNCATE up CASCADE", "T1"), ("TRUNCATE down", ""), (partition, "T2")];
+    expect(tables, &steps).await;
+    let steps = [("TRUNCATE up CASCADE", "T2"), ("TRUNCATE down", "T1"), (partition, "T2")];
+    expect(&format!("{tables} WITH (publish_via_partition_root)"), &steps).await;
+}
+
+#[tokio::test]
 async fn single_operations_on_a_tenants_table_without_a_key_are_sent() {
     let schema = "CREATE TABLE t (tenant int, n int) PARTITION BY LIST (tenant);
         CREATE TABLE one PARTITION OF t FOR VALUES IN (1); CREATE PUBLICATION p FOR ALL TABLES";
