@@ -25,6 +25,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) const ENOUGH: usize = 64;
 /// The work of a commit, in reads.
 const COMMIT: u64 = 7;
+/// The work that a second range adds to a commit: three more entries.
+const SECOND_RANGE: u64 = 3 * COMMIT;
 /// The most steps into which the work is divided, and the fewest sampled requests in one.
 const STEPS: (u64, u64) = (64, 8);
 /// The most cuts between groups or callers that one sample gives.
@@ -300,18 +302,15 @@ impl<'a> Study<'a> {
         tables.into_iter().filter_map(lookup).collect()
     }
 
-    /// The cuts that part a lookup table from the writes and the bulk on either side. There are none if many transactions would then
-    /// commit in two ranges instead of one, or if it belongs to the group that they write.
+    /// The cuts that part a lookup table from the writes and the bulk on either side. There are none if the commits that would then
+    /// span two ranges lose more than the copies save, or if the table belongs to the group that they write.
     fn around(&self, table: &Span, range: &Span, bytes: &dyn Fn(&Span) -> u64) -> Vec<Vec<u8>> {
+        let count = |suffers: &dyn Fn(&Footprint) -> bool| self.sample.iter().filter(|it| suffers(it)).count();
         let group = group_of(&table.start);
-        let suffers = |footprint: &&Footprint| {
-            let is_astride =
-                footprint.commits_alone && footprint.written().is_some_and(|written| written.covers(table));
-            let writes_group =
-                group.as_ref().is_some_and(|group| footprint.writes.iter().any(|key| group.contains(key)));
-            is_astride || writes_group
-        };
-        if 10 * self.sample.iter().filter(suffers).count() >= self.sample.len() {
+        let in_group = count(&|it| group.as_ref().is_some_and(|group| it.writes.iter().any(|key| group.contains(key))));
+        let astride = count(&|it| it.commits_alone && it.written().is_some_and(|written| written.covers(table)));
+        let is_many = |transactions: usize| 10 * transactions >= self.sample.len();
+        if is_many(in_group) || is_many(astride) && astride as u64 * SECOND_RANGE > self.saved_by_copies(table) {
             return Vec::new();
         }
         // A small side that is not written would be merged back.
@@ -322,6 +321,16 @@ impl<'a> Study<'a> {
         let left = hinders(&Span::new(range.start.clone(), table.start.clone())).then(|| table.start.clone());
         let right = hinders(&Span::new(table.end.clone(), range.end.clone())).then(|| table.end.clone());
         left.into_iter().chain(right).collect()
+    }
+
+    /// The requests that copies of a table would save. A transaction still needs a promise, and one node can lead the range.
+    fn saved_by_copies(&self, table: &Span) -> u64 {
+        let mut saved: BTreeMap<NodeId, u64> = BTreeMap::new();
+        for footprint in self.sample {
+            let reads = footprint.reads.iter().filter(|read| table.contains(&read.start)).count() as u64;
+            *saved.entry(footprint.gateway).or_default() += reads.saturating_sub(1);
+        }
+        saved.values().sum::<u64>() - saved.values().max().unwrap_or(&0)
     }
 }
 

@@ -108,6 +108,19 @@ fn no_cut_parts_the_blocks_that_nodes_take_of_a_sequence() {
 }
 
 #[test]
+fn commits_are_divided_for_a_lookup_table_if_its_copies_save_more() {
+    let due = |lookups: usize, writers: u16| {
+        let order = |number, any: &mut dyn FnMut() -> u16| {
+            let reads = Vec::from_iter((0..lookups).map(|_| row(8, any())));
+            let writes = if number % 4 < writers { vec![row(7, any()), row(9, any())] } else { Vec::new() };
+            transaction(any() % 9, reads, writes)
+        };
+        cuts(order).due.len()
+    };
+    assert_eq!([due(10, 4), due(30, 4), due(10, 1), due(3, 1)], [0, 2, 2, 0]);
+}
+
+#[test]
 fn a_lookup_table_gets_its_own_range_unless_that_divides_commits() {
     let due = |written: &'static [u32], commits_alone| {
         let order = |_, any: &mut dyn FnMut() -> u16| {
