@@ -166,6 +166,9 @@ fn broken_before_end(bytes: &[u8], number: u64) -> Option<usize> {
     let start = first_batch(bytes);
     let own = if version(bytes) == Some(1) { 0 } else { signature };
     let whole = start.map_or(0, |start| whole_until(bytes, start, own));
+    if whole == bytes.len() {
+        return None;
+    }
     // With a damaged version field it is unknown which signature is right.
     let nothing_read = start == Some(whole);
     // The rows in a recycled file hold many numbers that look like the header of a long batch.

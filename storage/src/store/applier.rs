@@ -18,6 +18,7 @@ use super::Views;
 use super::background::Job;
 use super::batch::ApplyBatch;
 use super::event::{ApplyEntry, ApplyResult, ApplyTask, ChangeOutcome, RangeChange, Waiting, answer};
+use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::range::local::{self, Position};
 use crate::range::merge::{self, Sealed};
@@ -119,6 +120,22 @@ impl Applier {
     pub fn persist(&mut self) -> Result<(), Error> {
         self.flush()?;
         self.engine.persist()
+    }
+
+    /// Makes the engine durable, and truncates the logs that no other replica can ask for, so that the next start does not read them.
+    pub(super) fn close(mut self) -> Result<(), Error> {
+        self.persist()?;
+        if self.views.failure().is_some() {
+            return Ok(());
+        }
+        let mut batch = LogBatch::default();
+        for (range, state) in self.ranges.iter().filter(|(_, state)| state.descriptor.replicas.len() == 1) {
+            let applied = state.applied.index;
+            if self.log.bounds(*range)?.is_some_and(|(first, last)| first < applied && applied <= last) {
+                batch.groups.push(GroupAppend { truncate_to: Some(applied), ..GroupAppend::new(*range) });
+            }
+        }
+        if batch.groups.is_empty() { Ok(()) } else { self.log.append(batch, true) }
     }
 
     pub(super) fn state(&mut self, range: RangeId) -> Result<&mut RangeState, Error> {

@@ -89,7 +89,7 @@ impl ApplySender {
 }
 
 impl ApplyReceiver {
-    /// Applies tasks until the sender is dropped, then makes the engine durable.
+    /// Applies tasks until the sender is dropped, then [closes](Applier::close) the applier.
     pub(super) fn serve(
         &self,
         mut hand_in: impl FnMut(Vec<ApplyResult>, Vec<Job>) -> Result<(), Error>,
@@ -100,7 +100,7 @@ impl ApplyReceiver {
             hand_in(results, jobs)?;
             self.shared.queued.fetch_sub(lists, Ordering::AcqRel);
         }
-        self.shared.applier.lock().take().map_or(Ok(()), |mut applier| applier.persist())
+        self.shared.applier.lock().take().map_or(Ok(()), Applier::close)
     }
 }
 

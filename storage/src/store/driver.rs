@@ -2,7 +2,7 @@
 //! and by one inline step in tests of the store alone.
 //!
 //! ```text
-//!   events ──► raft_loop ──tasks──► apply_loop ──jobs──► background_loop      threads of a real node; a simulated
+//!   events ──► RaftLoop ───tasks──► apply_loop ──jobs──► background_loop      threads of a real node; a simulated
 //!                 ▲                     │                      │              one runs the same as tasks
 //!                 └──────Results────────┴──────────────────────┘
 //! ```
@@ -15,7 +15,7 @@
 //! callers learn that no answer will come. An idle receiver sleeps at once, whereas crossbeam's channel first yields a
 //! few times and so takes CPU time from other threads.
 
-use super::apply_queue::{ApplyReceiver, ApplySender};
+use super::apply_queue::ApplyReceiver;
 use super::event::{ApplyTask, EffectSink, Effects, Event, Notice};
 use super::message::RaftMessage;
 use super::outbox::Urgency;
@@ -28,12 +28,10 @@ use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
 pub use super::apply_queue::apply_queue;
+pub use super::raft_loop::{RaftLoop, lend_thread};
 
 /// Maximum number of events that are handled before they are processed together.
-const BATCH: usize = 4096;
-
-/// How long to wait for [siblings](super::Siblings), which are one message away if they come at all.
-const LONGEST_WAY: Duration = Duration::from_millis(1);
+pub(super) const BATCH: usize = 4096;
 
 /// The receiving end of a store's events.
 #[derive(Debug)]
@@ -41,7 +39,7 @@ pub struct Inbox {
     receiver: mpsc::Receiver<Event>,
     /// An event that was received while waiting.
     first: Option<Event>,
-    wake: Arc<Notify>,
+    pub(super) wake: Arc<Notify>,
 }
 
 impl Inbox {
@@ -51,10 +49,14 @@ impl Inbox {
 
     /// Everything that is queued, without waiting.
     pub fn drain(&mut self) -> Vec<Event> {
-        self.first.take().into_iter().chain(self.receiver.try_iter()).take(BATCH).collect()
+        self.queued().take(BATCH).collect()
     }
 
-    fn is_empty(&mut self) -> bool {
+    pub(super) fn queued(&mut self) -> impl Iterator<Item = Event> {
+        self.first.take().into_iter().chain(self.receiver.try_iter())
+    }
+
+    pub(super) fn is_empty(&mut self) -> bool {
         if self.first.is_none() {
             self.first = self.receiver.try_recv().ok();
         }
@@ -67,61 +69,6 @@ impl Inbox {
             self.wake.notified().await;
         }
     }
-}
-
-/// Owns `store` until [`Event::Shutdown`] or a failure. Handles all queued events, then processes them once; `clock`
-/// measures how long that takes. A panic inside (the log library panics when an fsync fails) stops the store like an
-/// error.
-///
-/// It waits for siblings in flight at most as long as the last fsync took, since they save one.
-///
-/// # Errors
-/// The error that stopped the store.
-pub fn raft_loop(
-    mut store: Store,
-    mut inbox: Inbox,
-    tasks: &ApplySender,
-    sink: &mut dyn EffectSink,
-    clock: impl Fn() -> Instant,
-) -> Result<(), Error> {
-    let views = store.views.clone();
-    let mut fsync = Duration::ZERO;
-    let ended = guarded(|| {
-        loop {
-            loop {
-                let began = clock();
-                views.passes.begin(Some(began));
-                let work = store.process(sink)?;
-                if store.take_appended() {
-                    fsync = clock().duration_since(began);
-                    views.passes.synced(fsync);
-                }
-                if work.is_empty() {
-                    break;
-                }
-                if store.gathered.is_none() && inbox.is_empty() && tasks.may_apply(&work) {
-                    store.applied_here(tasks.apply(work)?);
-                } else {
-                    tasks.send(work)?;
-                }
-            }
-            if store.is_stopped() {
-                return Ok(());
-            }
-            views.passes.begin(None);
-            let Some(first) = inbox.first.take().or_else(|| inbox.receiver.recv().ok()) else {
-                return Ok(());
-            };
-            views.passes.begin(Some(clock()));
-            store.handle(first);
-            inbox.receiver.try_iter().take(BATCH).for_each(|event| store.handle(event));
-            gather(&mut store, &inbox, sink, &clock, fsync.min(LONGEST_WAY));
-        }
-    });
-    if let Err(error) = &ended {
-        views.fail(error);
-    }
-    ended
 }
 
 /// Handles events until no sibling is missing, for `patience` at most.
@@ -240,7 +187,7 @@ impl EffectSink for DeferringSink<'_> {
     }
 }
 
-/// [`raft_loop`] as a task of a simulated node.
+/// [`RaftLoop`] as a task of a simulated node.
 ///
 /// # Errors
 /// The error that stopped the store.
@@ -335,7 +282,7 @@ pub async fn background_task(
 }
 
 /// Turns a panic into the error that poisons the store.
-fn guarded<T>(run: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+pub(super) fn guarded<T>(run: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     std::panic::catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("a panic without a message");

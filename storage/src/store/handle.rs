@@ -38,7 +38,7 @@ pub struct ReplicaView {
 #[derive(Clone, Debug)]
 pub struct StoreHandle {
     pub(super) sender: std::sync::mpsc::SyncSender<Event>,
-    /// Wakes an owner that waits asynchronously (simulation) instead of blocking on the channel.
+    /// Wakes the loop, which waits for this and not for the channel.
     pub(super) wake: Arc<Notify>,
     pub(super) views: Arc<Views>,
     pub(super) results: Arc<Results>,
@@ -48,8 +48,11 @@ pub struct StoreHandle {
 impl StoreHandle {
     /// Sends an event; `false` if the store stopped. Blocks while the channel is full.
     pub fn send(&self, event: Event) -> bool {
+        let proposes = matches!(event, Event::Propose(_) | Event::ProposeAtomically(_));
         let sent = self.sender.send(event).is_ok();
-        self.wake.notify_one();
+        if !proposes || !super::raft_loop::owe_turn(&self.views) {
+            self.wake.notify_one();
+        }
         sent
     }
 

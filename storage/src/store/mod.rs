@@ -11,7 +11,7 @@
 //!   interface   handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
 //!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
 //!               atomic.rs (proposals for several ranges, all or none)   apply_queue.rs (to the applier)
-//!               passes.rs (their times)
+//!               passes.rs (their times)   raft_loop.rs (the threads that take turns at it)
 //!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs   merges.rs
 //!   idleness    sleep.rs (of ranges)   neighbours.rs (heartbeats of nodes)
 //!   messages    message.rs   envelope.rs   validate.rs   outbox.rs (priorities)
@@ -80,6 +80,7 @@ mod outbox;
 mod passes;
 mod peer;
 mod process;
+mod raft_loop;
 mod replica_log;
 pub mod salvage;
 mod settings;

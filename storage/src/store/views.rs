@@ -39,6 +39,8 @@ pub struct Views {
     pub(super) captures: super::checksum::Captures,
     pub(super) damage: super::damage::DamagedReplicas,
     pub(super) passes: super::passes::Passes,
+    /// The store's loop, if callers may take turns at it.
+    pub(super) shared_loop: OnceLock<std::sync::Weak<super::raft_loop::SharedLoop>>,
     /// The entries that were appended to the log.
     pub(super) entries: AtomicU64,
 }

@@ -1,13 +1,14 @@
 //! Connects blocking callers to the asynchronous engine: a runtime, and an adapter for readers and writers.
 
 use crate::error::{Error, ErrorKind, Result};
+use quorate_storage::store::driver::lend_thread;
 use std::io::{self, Read, Write};
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
-/// The runtime of one database. Its threads run the node's background work; statements run on the caller's thread.
+/// The runtime of one database. Its threads run the node's background work; statements and lone commits run on the caller's.
 #[derive(Debug)]
 pub(super) struct Driver {
     handle: Handle,
@@ -34,6 +35,8 @@ impl Driver {
                 Error::of_kind(ErrorKind::Config, "a blocking call was made in a single-threaded tokio runtime");
             return Err(error.with_hint("Use quorate::Database in asynchronous code."));
         }
+        let mut call = pin!(call);
+        let call = std::future::poll_fn(|context| lend_thread(|| call.as_mut().poll(context)));
         tokio::task::block_in_place(|| self.handle.block_on(call))
     }
 }

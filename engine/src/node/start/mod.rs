@@ -275,7 +275,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     let awaited = cluster.members.iter().map(|(node, _)| NodeId(*node)).filter(|node| *node != id && net.is_some());
     let gate = Gate::new(handle.clone(), relay.clone(), tasks.clone(), forgotten, awaited);
     let threads = match runs {
-        StoreRuns::Threads => run_threads(id, store, engine.clone(), sink, runtime.clone())?,
+        StoreRuns::Threads => run_threads(id, store, engine.clone(), sink, runtime.clone(), net.is_none())?,
         StoreRuns::Tasks(pace) => run_tasks(id, store, sink, pace, &tasks),
     };
     let transport = net.is_some().then(|| relay.clone() as Arc<dyn Transport>);

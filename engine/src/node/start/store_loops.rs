@@ -21,13 +21,15 @@ impl Drop for Served {
     }
 }
 
-/// Runs each loop on a thread of its own.
+/// Runs each loop on a thread of its own. A node that `is_alone` has nobody to hand over to if its disk hangs, so blocking callers may
+/// sync its log.
 pub(super) fn run_threads(
     id: NodeId,
     opened: Opened,
     engine: Arc<dyn Engine>,
-    mut sink: Sink,
+    sink: Sink,
     runtime: Runtime,
+    is_alone: bool,
 ) -> Result<Vec<JoinHandle<()>>> {
     let Opened { store, applier, inbox, handle } = opened;
     let served = Served(engine.clone());
@@ -41,11 +43,6 @@ pub(super) fn run_threads(
     }
     let (background, to_raft) = (applier.background(), handle.clone());
     let (to_apply, tasks) = driver::apply_queue(applier);
-    let raft = threads::spawn(id.0, "raft", move || {
-        if let Err(error) = driver::raft_loop(store, inbox, &to_apply, &mut sink, || runtime.now().into_std()) {
-            tracing::error!(node = %id, %error, "the store stopped");
-        }
-    });
     let (to_background, jobs) = mpsc::channel();
     let background = threads::spawn_patient(id.0, "replicas", move || {
         let _served = served;
@@ -58,7 +55,15 @@ pub(super) fn run_threads(
             tracing::error!(node = %id, %error, "applying stopped");
         }
     });
-    threads.extend([raft.map_err(thread_error)?, apply.map_err(thread_error)?, background.map_err(thread_error)?]);
+    threads.extend([apply.map_err(thread_error)?, background.map_err(thread_error)?]);
+    // The other threads end with this loop, also if it is never run.
+    let raft_loop = driver::RaftLoop::new(store, inbox, to_apply, sink, move || runtime.now().into_std());
+    let raft = threads::spawn(id.0, "raft", move || {
+        if let Err(error) = raft_loop.run(is_alone) {
+            tracing::error!(node = %id, %error, "the store stopped");
+        }
+    });
+    threads.push(raft.map_err(thread_error)?);
     Ok(threads)
 }
 

@@ -3,7 +3,7 @@
 use super::world::{R, descriptor, proposing, put};
 use crate::engine::{Engine, MemoryEngine};
 use crate::log::{LogBatch, LogStore, MemoryLog};
-use crate::store::driver::{apply_loop, apply_queue, gather, raft_loop, step};
+use crate::store::driver::{RaftLoop, apply_loop, apply_queue, gather, lend_thread, step};
 use crate::store::event::{Effects, Event};
 use crate::store::{Opened, Role, Siblings, Store, StoreHandle, StoreSettings};
 use crate::{Command, Error, Keyspace, NodeId, Outcome, RangeId};
@@ -15,7 +15,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
 /// A clock that advances by a millisecond whenever it is read.
-fn clock() -> impl Fn() -> Instant {
+fn clock() -> impl Fn() -> Instant + Send {
     let now = Cell::new(tokio::time::Instant::now().into_std());
     move || {
         now.set(now.get() + Duration::from_millis(1));
@@ -32,7 +32,7 @@ fn run<T: Send>(log: Arc<dyn LogStore>, work: impl FnOnce(&StoreHandle) -> T + S
     std::thread::scope(|scope| {
         let to_raft = handle.clone();
         scope.spawn(move || apply_loop(&work_queue, &std::sync::mpsc::channel().0, &to_raft));
-        let raft = scope.spawn(move || raft_loop(store, inbox, &tasks, &mut Effects::default(), clock()));
+        let raft = scope.spawn(move || RaftLoop::new(store, inbox, tasks, Effects::default(), clock()).run(true));
         while handle.view(R).is_none_or(|view| view.role != Role::Leader) {
             std::thread::yield_now();
         }
@@ -64,6 +64,54 @@ fn loops_answer_in_order_and_stop_on_request() {
 }
 
 #[test]
+fn a_lent_thread_commits_by_itself_and_keeps_the_order() {
+    let ((), ended) = run(Arc::new(MemoryLog::new()), |handle| {
+        let lent = |n| {
+            let mut answer = None;
+            let polled = lend_thread(|| {
+                answer = Some(propose(handle, n));
+                Poll::<()>::Pending
+            });
+            assert!(polled.is_pending());
+            answer.unwrap()
+        };
+        // The loop's thread may be in a turn, and then takes the proposal.
+        let is_own_turn = |index: &u64| {
+            let mut answer = lent(0);
+            let at_once = answer.try_recv().ok();
+            let is_own_turn = at_once.is_some();
+            assert_eq!(at_once.unwrap_or_else(|| answer.blocking_recv().unwrap()), Outcome::Applied { index: *index });
+            is_own_turn
+        };
+        let index = 1 + (12..100_000).find(is_own_turn).expect("the caller takes a turn");
+        let answers = Vec::from_iter((0..300).map(|n| if n % 3 == 0 { propose(handle, n) } else { lent(n) }));
+        for (answer, index) in answers.into_iter().zip(index..) {
+            assert_eq!(answer.blocking_recv().unwrap(), Outcome::Applied { index });
+        }
+        // A poll that is ready leaves its proposal to the loop's thread.
+        let Poll::Ready(answer) = lend_thread(|| Poll::Ready(propose(handle, 0))) else { panic!("it was ready") };
+        assert_eq!(answer.blocking_recv().unwrap(), Outcome::Applied { index: index + 300 });
+    });
+    assert!(ended.is_ok());
+}
+
+#[test]
+fn a_disk_that_fails_under_a_lent_thread_ends_the_loop() {
+    let log = Arc::new(FailingLog::default());
+    let ((), ended) = run(log.clone(), |handle| {
+        propose(handle, 0).blocking_recv().unwrap();
+        log.panics.store(true, Ordering::Relaxed);
+        let mut answer = None;
+        let _ = lend_thread(|| {
+            answer = Some(propose(handle, 1));
+            Poll::<()>::Pending
+        });
+        assert!(answer.unwrap().blocking_recv().is_err());
+    });
+    assert!(matches!(ended, Err(Error::Poisoned(_))), "{ended:?}");
+}
+
+#[test]
 fn an_idle_raft_loop_applies_a_small_entry_itself_but_overtakes_nothing() {
     let (engine, log) = (Arc::new(MemoryEngine::new()), Arc::new(MemoryLog::new()));
     let Opened { mut store, mut applier, inbox, handle } =
@@ -75,7 +123,7 @@ fn an_idle_raft_loop_applies_a_small_entry_itself_but_overtakes_nothing() {
     // No thread serves the queue yet.
     let (tasks, work_queue) = apply_queue(applier);
     std::thread::scope(|scope| {
-        let raft = scope.spawn(move || raft_loop(store, inbox, &tasks, &mut Effects::default(), clock()));
+        let raft = scope.spawn(move || RaftLoop::new(store, inbox, tasks, Effects::default(), clock()).run(true));
         assert_eq!(propose(&handle, 0).blocking_recv().unwrap(), Outcome::Applied { index: 12 });
         let syncs = handle.syncs().count();
         let large = Command { ops: vec![put("k", &"v".repeat(64 << 10))], ..command(1) };
