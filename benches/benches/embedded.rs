@@ -1,9 +1,10 @@
 //! The work of a program that embeds a database, through Quorate's public API and through SQLite, in alternating pairs.
 //!
-//!     cargo bench -p quorate-bench --bench embedded [-- PAIRS]
+//!     cargo bench -p quorate-bench --bench embedded [-- PAIRS [ROWS]]
 //!
 //! Both are durable (SQLite with WAL and `synchronous=FULL`) and use the system's allocator. SQLite has 256 MiB of cache, and Quorate its
 //! default of 128 MiB. SQLite is the system's library (Debian: `libsqlite3-dev`). The files are in `TMPDIR`.
+//! `benches/counts/main.py` counts the instructions of the same steps.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
@@ -13,10 +14,6 @@ use rusqlite::Connection;
 use std::path::Path;
 use tokio::time::Instant;
 
-const ROWS: i64 = 200_000;
-const GROUPS: i64 = ROWS / 10;
-const UPDATES: i64 = 50_000;
-const DURABLE: i64 = 2_000;
 const WRITERS: i64 = 8;
 const OPENINGS: i64 = 20;
 /// A prime that scatters the keys.
@@ -31,18 +28,37 @@ const BY_INDEX: &str = "SELECT id, v FROM t WHERE n = $1";
 const ALL: &str = "SELECT id, n, v FROM t";
 const UPDATE: &str = "UPDATE t SET v = $1 WHERE id = $2";
 
-/// The steps of a run, and the operations in each.
-const STEPS: [(&str, i64); 9] = [
-    ("open in memory, create a table, close", OPENINGS),
-    ("insert, inside one transaction", ROWS),
-    ("read by key", ROWS),
-    ("ten rows by an index", GROUPS),
-    ("all rows, for each", ROWS),
-    ("update, inside one transaction", UPDATES),
-    ("one durable insert", DURABLE),
-    ("the same with 8 writers", WRITERS * DURABLE / 2),
-    ("close, open and read", 1),
-];
+/// The size of a run.
+#[derive(Clone, Copy)]
+struct Size {
+    rows: i64,
+    /// Ten rows share a value of `n`.
+    groups: i64,
+    updates: i64,
+    durable: i64,
+}
+
+impl Size {
+    fn of(rows: i64) -> Size {
+        Size { rows, groups: rows / 10, updates: rows / 4, durable: rows / 100 }
+    }
+
+    /// The steps of a run, and the operations in each.
+    fn steps(self) -> [(&'static str, i64); 10] {
+        [
+            ("open in memory, create a table, close", OPENINGS),
+            ("insert, inside one transaction", self.rows),
+            ("read by key", self.rows),
+            ("ten rows by an index", self.groups),
+            ("all rows, for each", self.rows),
+            ("update, inside one transaction", self.updates),
+            ("one durable insert", self.durable),
+            ("the same with 8 writers", WRITERS * (self.durable / 2)),
+            ("close, open and read", 1),
+            ("one durable insert, blocking API", self.durable),
+        ]
+    }
+}
 
 /// The microseconds of each step so far.
 #[derive(Default)]
@@ -50,13 +66,24 @@ struct Times(Vec<f64>);
 
 impl Times {
     async fn step(&mut self, work: impl Future<Output = ()>) {
-        let began = Instant::now();
+        let began = begin_step();
         work.await;
-        self.0.push(began.elapsed().as_secs_f64() * 1e6 / STEPS[self.0.len()].1 as f64);
+        self.0.push(end_step(began));
     }
 }
 
-async fn quorate(path: &Path) -> Times {
+/// Callgrind knows this function and the next by their names.
+#[inline(never)]
+fn begin_step() -> Instant {
+    std::hint::black_box(Instant::now())
+}
+
+#[inline(never)]
+fn end_step(began: Instant) -> f64 {
+    began.elapsed().as_secs_f64() * 1e6
+}
+
+async fn quorate(path: &Path, Size { rows, groups, updates, durable }: Size) -> Times {
     let mut times = Times::default();
     let open_and_close = async {
         for _ in 0..OPENINGS {
@@ -75,31 +102,31 @@ async fn quorate(path: &Path) -> Times {
         (prepare(INSERT).await, prepare(BY_KEY).await, prepare(BY_INDEX).await, prepare(UPDATE).await);
     let load = async {
         let tx = db.begin().await.unwrap();
-        for id in 0..ROWS {
-            tx.execute(&insert, (id, id * STRIDE % GROUPS, TEXT)).await.unwrap();
+        for id in 0..rows {
+            tx.execute(&insert, (id, id * STRIDE % groups, TEXT)).await.unwrap();
         }
         tx.commit().await.unwrap();
     };
     times.step(load).await;
     let read_by_key = async {
-        for step in 0..ROWS {
-            assert_eq!(db.query_one::<String>(&by_key, (step * STRIDE % ROWS,)).await.unwrap(), TEXT);
+        for step in 0..rows {
+            assert_eq!(db.query_one::<String>(&by_key, (step * STRIDE % rows,)).await.unwrap(), TEXT);
         }
     };
     times.step(read_by_key).await;
     let read_by_index = async {
-        for group in 0..GROUPS {
+        for group in 0..groups {
             assert_eq!(db.query_all::<(i64, String)>(&by_index, (group,)).await.unwrap().len(), 10);
         }
     };
     times.step(read_by_index).await;
     let mut all: Vec<(i64, i64, String)> = Vec::new();
     times.step(async { all = db.query_all(ALL, ()).await.unwrap() }).await;
-    assert_eq!(std::mem::take(&mut all).len() as i64, ROWS);
+    assert_eq!(std::mem::take(&mut all).len() as i64, rows);
     let change = async {
         let tx = db.begin().await.unwrap();
-        for step in 0..UPDATES {
-            tx.execute(&update, ("another text", step * STRIDE % ROWS)).await.unwrap();
+        for step in 0..updates {
+            tx.execute(&update, ("another text", step * STRIDE % rows)).await.unwrap();
         }
         tx.commit().await.unwrap();
     };
@@ -112,8 +139,8 @@ async fn quorate(path: &Path) -> Times {
             }
         }
     };
-    times.step(write(ROWS, DURABLE)).await;
-    let writers = (2..2 + WRITERS).map(|writer| tokio::spawn(write(writer * ROWS, DURABLE / 2)));
+    times.step(write(rows, durable)).await;
+    let writers = (2..2 + WRITERS).map(|writer| tokio::spawn(write(writer * rows, durable / 2)));
     times.step(async { drop(futures::future::try_join_all(writers).await.unwrap()) }).await;
     let mut again = None;
     let reopen = async {
@@ -122,6 +149,14 @@ async fn quorate(path: &Path) -> Times {
     };
     times.step(reopen).await;
     again.unwrap().close().await.unwrap();
+    tokio::task::block_in_place(|| {
+        let db = quorate::blocking::Database::open(path).unwrap();
+        let (insert, began) = (db.prepare(INSERT).unwrap(), begin_step());
+        for id in -durable..0 {
+            db.execute(&insert, (id, -1, "durable")).unwrap();
+        }
+        times.0.push(end_step(began));
+    });
     times
 }
 
@@ -139,7 +174,7 @@ fn write_sqlite(db: &Connection, first: i64, count: i64) {
     }
 }
 
-async fn sqlite(path: &Path) -> Times {
+async fn sqlite(path: &Path, Size { rows, groups, updates, durable }: Size) -> Times {
     let mut times = Times::default();
     let open_and_close = || Connection::open_in_memory().unwrap().execute_batch(SMALL_TABLE).unwrap();
     times.step(async { (0..OPENINGS).for_each(|_| open_and_close()) }).await;
@@ -150,22 +185,22 @@ async fn sqlite(path: &Path) -> Times {
         [INSERT, BY_KEY, BY_INDEX, ALL, UPDATE].map(|sql| db.prepare(sql).unwrap());
     let load = async {
         db.execute_batch("BEGIN").unwrap();
-        for id in 0..ROWS {
-            insert.execute((id, id * STRIDE % GROUPS, TEXT)).unwrap();
+        for id in 0..rows {
+            insert.execute((id, id * STRIDE % groups, TEXT)).unwrap();
         }
         db.execute_batch("COMMIT").unwrap();
     };
     times.step(load).await;
     let read_by_key = async {
-        for step in 0..ROWS {
-            assert_eq!(by_key.query_row((step * STRIDE % ROWS,), |row| row.get::<_, String>(0)).unwrap(), TEXT);
+        for step in 0..rows {
+            assert_eq!(by_key.query_row((step * STRIDE % rows,), |row| row.get::<_, String>(0)).unwrap(), TEXT);
         }
     };
     times.step(read_by_key).await;
     let read_by_index = async {
-        for group in 0..GROUPS {
-            let rows = by_index.query_map((group,), |row| row.try_into()).unwrap();
-            assert_eq!(rows.collect::<Result<Vec<(i64, String)>, _>>().unwrap().len(), 10);
+        for group in 0..groups {
+            let found = by_index.query_map((group,), |row| row.try_into()).unwrap();
+            assert_eq!(found.collect::<Result<Vec<(i64, String)>, _>>().unwrap().len(), 10);
         }
     };
     times.step(read_by_index).await;
@@ -175,20 +210,20 @@ async fn sqlite(path: &Path) -> Times {
             all.extend(read_all.query_map((), |row| row.try_into()).unwrap().map(Result::<(_, _, _), _>::unwrap))
         })
         .await;
-    assert_eq!(std::mem::take(&mut all).len() as i64, ROWS);
+    assert_eq!(std::mem::take(&mut all).len() as i64, rows);
     let change = async {
         db.execute_batch("BEGIN").unwrap();
-        for step in 0..UPDATES {
-            update.execute(("another text", step * STRIDE % ROWS)).unwrap();
+        for step in 0..updates {
+            update.execute(("another text", step * STRIDE % rows)).unwrap();
         }
         db.execute_batch("COMMIT").unwrap();
     };
     times.step(change).await;
     drop((insert, by_key, by_index, read_all, update));
-    times.step(async { write_sqlite(&db, ROWS, DURABLE) }).await;
+    times.step(async { write_sqlite(&db, rows, durable) }).await;
     let writers = (2..2 + WRITERS).map(|writer| {
         let path = path.to_owned();
-        tokio::task::spawn_blocking(move || write_sqlite(&open_sqlite(&path), writer * ROWS, DURABLE / 2))
+        tokio::task::spawn_blocking(move || write_sqlite(&open_sqlite(&path), writer * rows, durable / 2))
     });
     times.step(async { drop(futures::future::try_join_all(writers).await.unwrap()) }).await;
     let mut again = None;
@@ -197,6 +232,7 @@ async fn sqlite(path: &Path) -> Times {
         again.insert(open_sqlite(path)).query_row(BY_KEY, (5,), |row| row.get::<_, String>(0)).unwrap();
     };
     times.step(reopen).await;
+    times.step(async { write_sqlite(again.as_ref().unwrap(), -durable, durable) }).await;
     times
 }
 
@@ -208,14 +244,15 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 
 #[tokio::main]
 async fn main() {
-    let count = std::env::args().find_map(|argument| argument.parse().ok()).unwrap_or(6).max(1);
+    let mut numbers = std::env::args().filter_map(|argument| argument.parse().ok());
+    let (count, size) = (numbers.next().unwrap_or(6).max(1), Size::of(numbers.next().unwrap_or(200_000)));
     let mut pairs = Vec::new();
     for pair in 1..=count {
         eprintln!("pair {pair} of {count}");
         let directory = tempfile::tempdir().unwrap();
         pairs.push((
-            quorate(&directory.path().join("quorate")).await.0,
-            sqlite(&directory.path().join("sqlite")).await.0,
+            quorate(&directory.path().join("quorate"), size).await.0,
+            sqlite(&directory.path().join("sqlite"), size).await.0,
         ));
     }
     println!(
@@ -225,9 +262,10 @@ async fn main() {
         format!("SQLite {}", rusqlite::version()),
         "ratio"
     );
-    for (step, (name, _)) in STEPS.iter().enumerate() {
+    for (step, (name, operations)) in size.steps().into_iter().enumerate() {
         let (ours, theirs) =
             (median(pairs.iter().map(|pair| pair.0[step])), median(pairs.iter().map(|pair| pair.1[step])));
+        let (ours, theirs) = (ours / operations as f64, theirs / operations as f64);
         let ratio = median(pairs.iter().map(|(ours, theirs)| ours[step] / theirs[step]));
         println!("{name:40}{ours:>12.2}{theirs:>15.2}{ratio:>8.2}");
     }

@@ -16,8 +16,8 @@ javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
 [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
 "$tools/venv/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.14.*' 'mypy==1.18.*'
-"$tools/venv/bin/ruff" check --no-cache tests/clients tests/sick benches/queries benches/report benches/vectors
-for client in tests/clients/*.py tests/clients/*/ tests/sick/ benches/queries/ benches/report/ benches/vectors/; do
+"$tools/venv/bin/ruff" check --no-cache tests/clients tests/sick benches/counts benches/queries benches/report benches/vectors
+for client in tests/clients/*.py tests/clients/*/ tests/sick/ benches/counts/ benches/queries/ benches/report/ benches/vectors/; do
   [ -f "$client" ] || compgen -G "$client*.py" >/dev/null || continue
   "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$client"
 done

@@ -1,0 +1,179 @@
+#!/usr/bin/env python3
+"""The instructions of single statements in an optimized build, by callgrind. A count that exceeds `record.txt` by 5 % fails.
+
+    cargo build --release --workspace --features testers --bins
+    benches/counts/main.py target/release/quorate target/release/embedded
+
+Embedded statements are counted on their own thread, with their allocations, and beside SQLite's. Those of a server are counted on all of
+its threads, with their share of a commit, and come from pgbench. Needs valgrind, psql and pgbench, and takes about two minutes.
+"""
+
+import argparse
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+RECORD = Path(__file__).with_name("record.txt")
+TOLERANCE = 1.05
+ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign"}
+
+ROWS = 8000
+# The steps of `benches/benches/embedded.rs` that run on one thread, by their numbers, with the operations in each.
+STEPS = {2: ("insert", ROWS), 3: ("read", ROWS), 4: ("ten_rows", ROWS // 10), 5: ("scan", ROWS), 6: ("update", ROWS // 4)}
+ALL_STEPS = 10
+
+SCHEMA = f"""
+    CREATE TABLE stock (s_i_id int, s_w_id int, s_quantity int, {", ".join(f"s_dist_{n:02} char(24)" for n in range(1, 11))},
+        s_ytd int, s_order_cnt int, s_remote_cnt int, s_data varchar(50), PRIMARY KEY (s_w_id, s_i_id));
+    CREATE TABLE order_line (ol_o_id int, ol_d_id int, ol_w_id int, ol_number int, ol_i_id int, ol_supply_w_id int,
+        ol_delivery_d timestamp, ol_quantity int, ol_amount decimal(6, 2), ol_dist_info char(24),
+        PRIMARY KEY (ol_w_id, ol_d_id, ol_o_id, ol_number));
+    INSERT INTO stock SELECT id, 1, 50, {"d, " * 10} 0, 0, 0, repeat('y', 40) FROM generate_series(1, 1000) id, repeat('x', 24) d;
+    CREATE TABLE note (id bigint, n bigint NOT NULL, body text NOT NULL);
+    CREATE TABLE parent (id int PRIMARY KEY);
+    CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent ON DELETE CASCADE);
+    CREATE INDEX ON child (parent);
+    INSERT INTO parent SELECT generate_series(1, 200);
+    INSERT INTO child SELECT id, id % 200 + 1 FROM generate_series(1, 2000) id;
+    ANALYZE"""
+STOCK = "WHERE s_i_id = :n AND s_w_id = :w"
+# Statements of TPC-C's new order and delivery. Each runs twenty times in a block, with a rising `n`.
+IN_BLOCK = {
+    "read_stock": f"SELECT s_quantity FROM stock {STOCK}",
+    "lock_stock": f"SELECT s_quantity, s_data, s_dist_01 FROM stock {STOCK} FOR UPDATE",
+    "update_stock": f"UPDATE stock SET s_quantity = 40, s_ytd = s_ytd + 5, s_order_cnt = s_order_cnt + 1 {STOCK}",
+    "insert_line": f"INSERT INTO order_line VALUES (1, 1, :w, :n, :n, :w, NULL, 5, 12.50, '{'x' * 24}')",
+    "delete_line": "DELETE FROM order_line WHERE ol_w_id = :w AND ol_d_id = 1 AND ol_o_id = 1 AND ol_number = :n",
+}
+# Statements on 2,000 rows, counted for each row.
+ON_MANY = {
+    "long_values": "INSERT INTO note VALUES " + ", ".join(f"({n}, {n % 7}, 'note {n} of many')" for n in range(2000)),
+    "cascade": "DELETE FROM parent",
+}
+
+
+class Count(NamedTuple):
+    name: str
+    instructions: float
+    allocations: float | None = None
+    sqlite: float | None = None
+
+
+def read_profile(path: Path) -> tuple[int, int]:
+    """The instructions and the calls of the system's allocator."""
+    text = path.read_text(errors="replace")
+    calls = re.findall(r"^cfn=(\w+).*\ncalls=(\d+)", text, re.MULTILINE)
+    (total,) = re.findall(r"^totals: (\d+)", text, re.MULTILINE)
+    return int(total), sum(int(number) for name, number in calls if name in ALLOCATORS)
+
+
+def callgrind(out: Path) -> list[str]:
+    return ["valgrind", "--quiet", "--tool=callgrind", "--compress-strings=no", f"--callgrind-out-file={out}"]
+
+
+def count_embedded(program: str, folder: Path) -> Iterator[Count]:
+    marks = ["--separate-threads=yes", "--zero-before=embedded::begin_step", "--dump-before=embedded::end_step"]
+    subprocess.run([*callgrind(folder / "step"), *marks, program, "1", str(ROWS)], check=True, capture_output=True)
+    for step, (name, operations) in STEPS.items():
+        profile = (folder / f"step.{step}-01").rename(folder / f"embedded_{name}.out")
+        (ours, allocations), (theirs, _) = read_profile(profile), read_profile(folder / f"step.{ALL_STEPS + step}-01")
+        yield Count(f"embedded_{name}", ours / operations, allocations / operations, theirs / operations)
+
+
+class Server:
+    """A node under callgrind."""
+
+    def __init__(self, program: str, folder: Path, port: int) -> None:
+        self.folder, self.dumps = folder, 0
+        self.environment = os.environ | {"PGHOST": "127.0.0.1", "PGPORT": str(port), "PGUSER": "root"}
+        self.environment |= {"PGDATABASE": "postgres", "PGSSLMODE": "disable"}
+        addresses = ["--sql-addr", f"127.0.0.1:{port}", "--node-addr", f"127.0.0.1:{port + 1}", "--http-addr", "off"]
+        command = [*callgrind(folder / "server"), "--instr-atstart=no", program, "start", str(folder / "node"), *addresses]
+        with (folder / "node.log").open("w") as log:
+            self.process = subprocess.Popen(command, stdout=log, stderr=log)
+
+    def run(self, *command: str, script: str = "") -> None:
+        subprocess.run(command, input=script, env=self.environment, text=True, check=True, capture_output=True)
+
+    def sql(self, text: str) -> None:
+        self.run("psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", script=text)
+
+    def await_start(self) -> None:
+        for _ in range(300):
+            try:
+                return self.sql("SELECT 1")
+            except subprocess.CalledProcessError:
+                time.sleep(0.2)
+        sys.exit(f"the node did not start:\n{(self.folder / 'node.log').read_text()}")
+
+    def control(self, option: str) -> None:
+        self.run("callgrind_control", option, str(self.process.pid))
+
+    def instructions(self, name: str, *command: str, script: str) -> int:
+        self.control("--zero")
+        self.run(*command, script=script)
+        self.control("--dump")
+        self.dumps += 1
+        return read_profile((self.folder / f"server.{self.dumps}").rename(self.folder / f"{name}.out"))[0]
+
+
+def count_server(server: Server) -> Iterator[Count]:
+    server.await_start()
+    server.sql(SCHEMA)
+    server.control("--instr=on")
+    pgbench = shutil.which("pgbench") or max(map(str, Path("/usr/lib/postgresql").glob("*/bin/pgbench")))
+    for name, statement in IN_BLOCK.items():
+        script = "BEGIN;\n" + f"\\set n :n + 1\n{statement};\n" * 20 + "COMMIT;\n"
+        command = [pgbench, "--no-vacuum", "--protocol=prepared", "--define=n=0", "--define=w=1", "--file=-", "--transactions=50"]
+        yield Count(name, server.instructions(name, *command, script=script) / 1000)
+    for name, statement in ON_MANY.items():
+        yield Count(name, server.instructions(name, "psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", script=statement) / 2000)
+
+
+def count_all(arguments: argparse.Namespace, folder: Path) -> Iterator[Count]:
+    if arguments.embedded:
+        yield from count_embedded(arguments.embedded, folder)
+    server = Server(arguments.quorate, folder, arguments.port)
+    try:
+        yield from count_server(server)
+    finally:
+        server.process.kill()
+        server.process.wait()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("quorate", help="the server, of this release or an earlier one")
+    parser.add_argument("embedded", nargs="?", help="the benchmark of the embedded API")
+    parser.add_argument("--port", type=int, default=int(os.environ.get("PORT", 7680)), help="the first of the node's two ports")
+    parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep the profiles there, for callgrind_annotate")
+    parser.add_argument("--record", action="store_true", help="write the counts to record.txt")
+    arguments = parser.parse_args()
+    record = {name: int(number) for name, number in map(str.split, RECORD.read_text().splitlines())}
+    excesses = []
+    print(f"{'for each statement or row':26}{'instructions':>13}{'recorded':>10}{'allocations':>13}{'SQLite':>10}")
+    with tempfile.TemporaryDirectory() as folder:
+        for name, instructions, allocations, sqlite in count_all(arguments, Path(folder)):
+            beside = f"{allocations:13.1f}{sqlite:10.0f}" if sqlite else ""
+            print(f"{name:26}{instructions:13.0f}{record.get(name, 0):10}{beside}", flush=True)
+            if arguments.record:
+                record[name] = round(instructions)
+            elif instructions > TOLERANCE * record.get(name, 0):
+                excesses.append(name)
+        if arguments.keep:
+            shutil.copytree(folder, arguments.keep, ignore=shutil.ignore_patterns("node*", "step*"), dirs_exist_ok=True)
+    if arguments.record:
+        RECORD.write_text("".join(f"{name:26}{number:10}\n" for name, number in record.items()))
+    if excesses:
+        sys.exit(f"more instructions than recorded: {', '.join(excesses)}")
+
+
+if __name__ == "__main__":
+    main()
