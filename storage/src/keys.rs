@@ -193,9 +193,10 @@ pub fn set_history_key(out: &mut Vec<u8>, key: &[u8], id: u64) {
 }
 
 fn escape_into(out: &mut Vec<u8>, key: &[u8]) {
-    for part in key.split_inclusive(|byte| *byte == 0) {
-        out.extend_from_slice(part);
-        if part.ends_with(&[0]) {
+    // Byte by byte, since keys with integers have many zeros, and a copy of each short part costs more.
+    for &byte in key {
+        out.push(byte);
+        if byte == 0 {
             out.push(0xff);
         }
     }

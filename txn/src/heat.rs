@@ -48,14 +48,22 @@ impl HeatSample {
     }
 }
 
-/// The key to record for a range's request number `serial`, if that request is sampled. Multiples of the golden ratio
-/// choose evenly, even if transactions repeat one sequence of requests.
+/// Multiples of the golden ratio choose evenly, even if transactions repeat one sequence of requests.
+fn mixed(serial: u64) -> u64 {
+    serial.wrapping_mul(0x9e37_79b9_7f4a_7c15)
+}
+
+/// Whether a range's request number `serial` is sampled.
+pub(crate) fn is_sampled(serial: u64) -> bool {
+    mixed(serial) >> (u64::BITS - RARITY) == 0
+}
+
+/// The key to record for a range's request number `serial`, if that request is sampled.
 pub(crate) fn sampled(serial: u64, request: &Request) -> Option<Touch> {
-    let mixed = serial.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    if mixed >> (u64::BITS - RARITY) != 0 {
+    if !is_sampled(serial) {
         return None;
     }
-    let any = |count: usize| ((mixed >> 32) as usize).checked_rem(count);
+    let any = |count: usize| ((mixed(serial) >> 32) as usize).checked_rem(count);
     let (key, is_write) = match request {
         Request::Read { reads, .. }
         | Request::ReadWithGaps { reads, .. }

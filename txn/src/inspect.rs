@@ -12,7 +12,9 @@ use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
+use quorate_sort::IndirectSort;
 use quorate_storage::RangeId;
+use slab::Slab;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -97,12 +99,18 @@ pub struct Contention {
 #[derive(Debug)]
 pub(crate) struct Open {
     runtime: Runtime,
-    /// By the ID at which they began and the counter of their first attempt. Held for one change or lookup.
-    transactions: Mutex<BTreeMap<(TxnId, u64), Working>>,
+    /// Held for one change or lookup.
+    transactions: Mutex<Slab<Working>>,
 }
+
+/// The place of a transaction in [`Open`], until it ends.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Listed(usize);
 
 #[derive(Clone, Debug)]
 struct Working {
+    /// The ID at which it began, and the counter of its first attempt.
+    age: (TxnId, u64),
     attempt: Attempt,
     /// The earlier attempt under which it still holds its locks.
     locker: Option<Attempt>,
@@ -126,44 +134,41 @@ impl Open {
     }
 
     /// Registers a transaction under its first attempt.
-    pub fn begins(&self, first: Attempt, isolation: Isolation) {
-        self.transactions.lock().insert(
-            (first.birth, first.counter),
-            Working { attempt: first, locker: None, at: None, passed: Passed::new(), isolation },
-        );
+    pub fn begins(&self, first: Attempt, isolation: Isolation) -> Listed {
+        let age = (first.birth, first.counter);
+        let working = Working { age, attempt: first, locker: None, at: None, passed: Passed::new(), isolation };
+        Listed(self.transactions.lock().insert(working))
     }
 
     /// Records that the transaction continues as `attempt`, with the locks of `locker`.
-    pub fn goes_on(&self, first: Attempt, attempt: Attempt, locker: Option<Attempt>) {
-        if let Some(working) = self.transactions.lock().get_mut(&(first.birth, first.counter)) {
+    pub fn goes_on(&self, listed: Listed, attempt: Attempt, locker: Option<Attempt>) {
+        if let Some(working) = self.transactions.lock().get_mut(listed.0) {
             (working.attempt, working.locker) = (attempt, locker);
         }
     }
 
     /// Records the statement that the transaction runs for its session.
-    pub fn works_on(&self, first: Attempt, job: Arc<Job>) {
-        if let Some(working) = self.transactions.lock().get_mut(&(first.birth, first.counter)) {
+    pub fn works_on(&self, listed: Listed, job: Arc<Job>) {
+        if let Some(working) = self.transactions.lock().get_mut(listed.0) {
             working.at = Some(job);
         }
     }
 
     /// Lets `pass` add to the gates that the transaction has passed.
-    pub fn passes<T>(&self, first: Attempt, pass: impl FnOnce(&mut Passed) -> Option<T>) -> Option<T> {
-        pass(&mut self.transactions.lock().get_mut(&(first.birth, first.counter))?.passed)
+    pub fn passes<T>(&self, listed: Listed, pass: impl FnOnce(&mut Passed) -> Option<T>) -> Option<T> {
+        pass(&mut self.transactions.lock().get_mut(listed.0)?.passed)
     }
 
     /// The attempts of the transactions whose gates and isolation are `wanted`.
     pub fn passed(&self, wanted: impl Fn(&Passed, Isolation) -> bool) -> Vec<Attempt> {
         let all = self.transactions.lock();
-        all.values()
-            .filter(|working| wanted(&working.passed, working.isolation))
-            .map(|working| working.attempt)
-            .collect()
+        let found = all.iter().filter(|(_, working)| wanted(&working.passed, working.isolation));
+        found.map(|(_, working)| working.attempt).collect()
     }
 
-    /// Unregisters a transaction that has ended.
-    pub fn ended(&self, first: Attempt) {
-        self.transactions.lock().remove(&(first.birth, first.counter));
+    /// Unregisters a transaction that has ended. Its place goes to another.
+    pub fn ended(&self, listed: Listed) {
+        self.transactions.lock().try_remove(listed.0);
     }
 
     pub fn count(&self) -> usize {
@@ -172,13 +177,13 @@ impl Open {
 
     /// The oldest open transaction: the ID at which it began, and its first attempt's counter.
     pub fn oldest(&self) -> Option<(TxnId, u64)> {
-        self.transactions.lock().keys().next().copied()
+        self.transactions.lock().iter().map(|(_, working)| working.age).min()
     }
 
     /// The current statements of the transactions that have reported one.
     pub fn list(&self) -> Vec<Work> {
         let all = self.transactions.lock();
-        let named = all.values().filter_map(|working| Some((working, working.at.as_ref()?))).take(MOST);
+        let named = oldest_first(&all).filter_map(|working| Some((working, working.at.as_ref()?))).take(MOST);
         let work =
             |attempt, job: &Job| Work { attempt, session: job.session, statement: shown_statement(&job.statement) };
         named.flat_map(|(working, job)| working.attempts().map(move |attempt| work(attempt, job))).collect()
@@ -186,7 +191,7 @@ impl Open {
 
     /// Adds the attempts and the gates of the transactions that have named their session.
     pub fn add_sessions(&self, all: &mut Contention) {
-        for working in self.transactions.lock().values().take(MOST) {
+        for working in oldest_first(&self.transactions.lock()).take(MOST) {
             let Some(job) = &working.at else { continue };
             all.sessions.extend(working.attempts().map(|attempt| (attempt, job.session)));
             all.gates.extend(working.passed.iter().map(|gate| (job.session, *gate)));
@@ -195,10 +200,17 @@ impl Open {
 
     /// The statements that run.
     pub fn jobs(&self) -> Vec<JobStatus> {
-        let jobs: Vec<Arc<Job>> = self.transactions.lock().values().filter_map(|working| working.at.clone()).collect();
+        let jobs: Vec<Arc<Job>> =
+            oldest_first(&self.transactions.lock()).filter_map(|working| working.at.clone()).collect();
         let now = self.runtime.now();
         jobs.iter().filter_map(|job| job.status(now)).take(MOST).collect()
     }
+}
+
+fn oldest_first(all: &Slab<Working>) -> impl Iterator<Item = &Working> {
+    let mut sorted = Vec::from_iter(all.iter().map(|(_, working)| working));
+    sorted.indirect_sort_by_key(|working| working.age);
+    sorted.into_iter()
 }
 
 /// Counts the commits of a gateway.
@@ -206,6 +218,8 @@ impl Open {
 pub(crate) struct Commits {
     /// Counts by commit path and reason. Locked for one addition.
     counts: Mutex<BTreeMap<(&'static str, Option<&'static str>), u64>>,
+    /// The commits that wrote nothing. They are the most frequent, and take no lock.
+    read_only: AtomicU64,
     /// The sum of the ranges that the commits have written.
     ranges: AtomicU64,
 }
@@ -213,11 +227,13 @@ pub(crate) struct Commits {
 impl Commits {
     /// Counts one commit.
     pub fn count(&self, path: CommitPath) {
+        if path == CommitPath::ReadOnly {
+            self.read_only.fetch_add(1, Ordering::Relaxed);
+            return;
+        }
         let reason = if let CommitPath::ThreePhase { reason, .. } = path { Some(reason.word()) } else { None };
         *self.counts.lock().entry((path.name(), reason)).or_default() += 1;
-        if path != CommitPath::ReadOnly {
-            self.ranges.fetch_add(path.ranges() as u64, Ordering::Relaxed);
-        }
+        self.ranges.fetch_add(path.ranges() as u64, Ordering::Relaxed);
     }
 
     pub fn written_ranges(&self) -> u64 {
@@ -226,7 +242,9 @@ impl Commits {
 
     /// All counts, by commit path and reason.
     pub fn list(&self) -> Vec<(String, Option<String>, u64)> {
-        let counts = self.counts.lock();
+        let mut counts = self.counts.lock().clone();
+        let read_only = Some(self.read_only.load(Ordering::Relaxed)).filter(|count| *count > 0);
+        counts.extend(read_only.map(|count| ((CommitPath::ReadOnly.name(), None), count)));
         counts.iter().map(|((way, reason), count)| ((*way).to_owned(), reason.map(str::to_owned), *count)).collect()
     }
 }

@@ -74,7 +74,16 @@ impl Meter {
         if let Some(sampler) = &mut self.sampler {
             sampler.note(meta, request);
         }
-        let (from, copy_reads) = (NodeId(meta.attempt.gateway), copy_reads(request));
+        self.count(meta, copy_reads(request))
+    }
+
+    /// Like [`Meter::record`], for a read whose request is built only for a sample.
+    pub fn record_read(&mut self, meta: &TxnMeta, request: impl FnOnce() -> Request) -> u64 {
+        if self.sampler.is_some() { self.record(meta, &request()) } else { self.count(meta, 0) }
+    }
+
+    fn count(&mut self, meta: &TxnMeta, copy_reads: u64) -> u64 {
+        let from = NodeId(meta.attempt.gateway);
         *self.traffic.requests.entry(from).or_default() += 1 + copy_reads;
         self.traffic.copy_reads += copy_reads;
         self.usage.count(from)

@@ -16,6 +16,7 @@ use crate::{Keyspace, Span};
 use bytes::Bytes;
 use parking_lot::RwLock;
 use quick_cache::sync::{Cache, DefaultLifecycle};
+use smallvec::SmallVec;
 
 /// The bytes of an entry besides its key and value: its slots in the map and in the queue, and two allocations.
 const OVERHEAD: u64 = 224;
@@ -31,15 +32,18 @@ struct Weigher;
 /// The batch since which an entry is valid, and the key's value, if any.
 type Known = (u64, Option<Bytes>);
 
-impl quick_cache::Weighter<Bytes, Known> for Weigher {
-    fn weight(&self, key: &Bytes, (_, value): &Known) -> u64 {
+/// Most keys are short enough to lie in their slot, so that the entry of an absent one allocates nothing.
+type Key = SmallVec<[u8; 32]>;
+
+impl quick_cache::Weighter<Key, Known> for Weigher {
+    fn weight(&self, key: &Key, (_, value): &Known) -> u64 {
         OVERHEAD + (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64
     }
 }
 
 /// Newest values by key; see the head of this file.
 pub(super) struct Recall {
-    values: Cache<Bytes, Known, Weigher, ahash::RandomState>,
+    values: Cache<Key, Known, Weigher, ahash::RandomState>,
     /// Readers hold it shared while they insert, never while they read; the writer takes it exclusively for a moment.
     filling: RwLock<()>,
 }
@@ -69,7 +73,7 @@ impl Recall {
         if value.is_some_and(|value| value.len() > LONGEST) {
             return;
         }
-        let (key, value) = copy(key, value.map(Bytes::as_ref));
+        let (key, value) = (Key::from_slice(key), value.map(|value| copy(value)));
         let _not_during_a_batch = self.filling.read();
         if is_newest() {
             self.values.insert(key, (batch, value));
@@ -89,9 +93,8 @@ impl Recall {
             if value.is_some_and(|value| value.len() > LONGEST) {
                 self.values.remove(key.as_slice());
             } else if self.values.contains_key(key.as_slice()) {
-                let (key, value) = copy(key, value);
                 // If the key was evicted meanwhile, it stays uncached, which is correct too.
-                drop(self.values.replace(key, (batch, value), true));
+                drop(self.values.replace(Key::from_slice(key), (batch, value.map(copy)), true));
             }
         }
     }
@@ -114,8 +117,8 @@ impl Recall {
     }
 }
 
-/// Key and value in one allocation of their own: the given ones may be parts of a block or of a message.
-fn copy(key: &[u8], value: Option<&[u8]>) -> (Bytes, Option<Bytes>) {
-    let both = Bytes::from([key, value.unwrap_or_default()].concat());
-    (both.slice(..key.len()), value.map(|_| both.slice(key.len()..)))
+/// A value in an allocation of its own: the given one may be part of a block or of a message.
+fn copy(value: &[u8]) -> Bytes {
+    // The slice allocates the reference count, which the first reader would have to do otherwise.
+    Bytes::copy_from_slice(value).slice(..)
 }

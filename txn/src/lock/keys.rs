@@ -80,7 +80,8 @@ impl Keys {
 
     /// Whether the set contains `key`.
     pub fn contains(&self, key: &[u8]) -> bool {
-        self.runs.get(self.run_up_to(key)).is_some_and(|run| place(run, key).is_ok())
+        let has_key = |run: &Run| run.front().is_some_and(|first| first.as_slice() <= key) && place(run, key).is_ok();
+        self.runs.get(self.run_up_to(key)).is_some_and(has_key)
             || self.blocks.around(key).is_some_and(|block| block.contains(key))
     }
 

@@ -6,6 +6,8 @@
 //! If others wait for a row, its latch is replaced by the proposed version. Readers see no difference. The next writer
 //! is evaluated on top of that version, and its entry follows in the log with a guard that holds only if the earlier
 //! entry was applied.
+//!
+//! A commit of many keys latches them as one sorted block, which keeps its latches until the entry is applied.
 
 use super::{Own, Reservation};
 use crate::api::Write;
@@ -14,6 +16,11 @@ use bytes::Bytes;
 use quorate_storage::Span;
 use quorate_storage::sorted::KeyBounds;
 use std::collections::BTreeMap;
+
+/// The fewest keys that a commit latches as one block.
+pub const BLOCK_KEYS: usize = 256;
+/// Beside so many blocks, commits latch their keys one by one, since every lookup searches each block.
+const MOST_BLOCKS: usize = 4;
 
 /// A write in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,7 +68,7 @@ pub struct Latches {
     held: BTreeMap<Vec<u8>, (Latch, u64)>,
     /// Oldest first; no list is empty.
     proposed: BTreeMap<Vec<u8>, Vec<UnderWay>>,
-    /// Keys that are being reserved, under the latch of their record.
+    /// Keys that are being reserved, or committed many at once, under the latch of their record.
     blocks: Vec<(Vec<u8>, Reservation, Latch)>,
     /// The number of latches ever taken.
     taken: u64,
@@ -86,6 +93,16 @@ impl Latches {
     /// Latches `keys`, which the caller has seen free, for as long as it holds the latch of `record`.
     pub fn take_block(&mut self, record: Vec<u8>, keys: Reservation, latch: Latch) {
         self.blocks.push((record, keys, latch));
+    }
+
+    /// Whether a commit of so many keys should latch them as one block, which costs no work for each.
+    pub fn prefers_block(&self, keys: usize) -> bool {
+        keys >= BLOCK_KEYS && self.blocks.len() < MOST_BLOCKS
+    }
+
+    /// Whether a block was taken with the latch of `record`.
+    pub fn has_block(&self, record: &[u8]) -> bool {
+        self.blocks.iter().any(|(of, ..)| of == record)
     }
 
     /// Unlatches the block that was taken with the latch of `record`, if there is one.

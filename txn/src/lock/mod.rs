@@ -43,7 +43,7 @@ pub use cache::{Promise, ReadCache};
 pub use former::FormerHolders;
 pub use intent::{Holder, HolderId, Intents};
 pub use keys::Keys;
-pub use latch::{Latch, Latches, Proposed};
+pub use latch::{BLOCK_KEYS, Latch, Latches, Proposed};
 pub use pinned::PinnedLocks;
 pub use queue::LockSpec;
 pub use recent::{Change, Recent};

@@ -113,8 +113,8 @@ impl LockQueue {
         is_behind || !self.holders.is_empty() && self.rivals(owner.attempt, lock).next().is_some()
     }
 
-    /// Grants a lock or queues its request; returns whether it is granted.
-    pub fn enter(&mut self, mut wanted: Hold, ticket: Ticket) -> bool {
+    /// Grants a lock, or queues its request if that has a ticket. Returns whether it is granted.
+    pub fn enter(&mut self, mut wanted: Hold, ticket: Option<Ticket>) -> bool {
         let owner = wanted.owner;
         if wanted.lock.terms.extent != Extent::WHOLE
             && self.holders.iter().filter(|hold| hold.owner == owner).count() >= MAX_EXTENTS
@@ -125,6 +125,7 @@ impl LockQueue {
             self.admit(wanted);
             return true;
         }
+        let Some(ticket) = ticket else { return false };
         // Age keeps a transaction that is run again from starving. At READ COMMITTED, rows go in the order of arrival.
         let is_by_age = self.is_fair || wanted.lock.terms.class != LockClass::Firm;
         let younger = self.waiters.iter().position(|waiter| is_by_age && waiter.wanted.owner.start > owner.start);

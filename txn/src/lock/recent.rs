@@ -1,15 +1,19 @@
 //! Recent writes: answers most "has this changed since?" questions of refreshes without reading the engine.
 //!
-//! Two generations bound it, as in the read cache; below the low-water mark it knows nothing.
+//! Two generations bound it, as in the read cache; below the low-water mark it knows nothing. The keys of a large commit stay in the
+//! sorted block in which they were latched.
 
 use crate::TxnId;
 use quorate_storage::Span;
+use quorate_storage::sorted::{Block, KeyBounds};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 
 /// Maximum number of keys in a generation, and their maximum bytes.
 const MAX_KEYS: usize = 16 << 10;
 const MAX_BYTES: usize = 4 << 20;
+/// Maximum number of blocks in a generation; a question may search each.
+const MAX_BLOCKS: usize = 16;
 /// Maximum number of large writes that are remembered by their spans.
 const MAX_SPANS: usize = 8;
 
@@ -40,8 +44,26 @@ pub struct Recent {
 #[derive(Debug, Default)]
 struct Generation {
     keys: BTreeMap<Vec<u8>, TxnId>,
+    blocks: Vec<(Block, TxnId)>,
+    /// The number of keys in `blocks`.
+    keys_in_blocks: usize,
     bytes: usize,
     greatest: TxnId,
+}
+
+impl Generation {
+    /// The keys of `span` that have a version above `after`, each with the ID of one. A key may occur more than once.
+    fn written<'a>(&'a self, span: &'a Span, after: TxnId) -> impl Iterator<Item = (&'a [u8], TxnId)> {
+        let single = self.keys.range::<[u8], _>(super::bounds(span)).filter(move |(_, id)| **id > after);
+        let overlaps = |block: &Block| *block.first_key() < *span.end && *span.start <= *block.last_key();
+        let blocks = self.blocks.iter().filter(move |(block, id)| *id > after && overlaps(block));
+        let in_blocks = blocks.flat_map(|(block, id)| block.within(span).map(|place| (block.key(place), *id)));
+        single.map(|(key, id)| (key.as_slice(), *id)).chain(in_blocks)
+    }
+
+    fn is_full(&self) -> bool {
+        self.keys.len() + self.keys_in_blocks >= MAX_KEYS || self.bytes >= MAX_BYTES || self.blocks.len() >= MAX_BLOCKS
+    }
 }
 
 impl Recent {
@@ -60,8 +82,20 @@ impl Recent {
                 self.young.bytes += bytes;
             }
         }
+        self.raised(id);
+    }
+
+    /// Notes that all `keys` got a version at `id`.
+    pub fn wrote_block(&mut self, keys: Block, id: TxnId) {
+        self.young.keys_in_blocks += keys.count();
+        self.young.bytes += keys.bytes().len();
+        self.young.blocks.push((keys, id));
+        self.raised(id);
+    }
+
+    fn raised(&mut self, id: TxnId) {
         self.young.greatest = self.young.greatest.max(id);
-        if self.young.keys.len() >= MAX_KEYS || self.young.bytes >= MAX_BYTES {
+        if self.young.is_full() {
             self.age();
         }
     }
@@ -93,8 +127,8 @@ impl Recent {
             return None;
         }
         let generations = [&self.young, &self.old].into_iter().filter(|generation| generation.greatest > after);
-        let written = generations.flat_map(|generation| generation.keys.range::<[u8], _>(super::bounds(span)));
-        let mut keys: Vec<Vec<u8>> = written.filter(|(_, id)| **id > after).map(|(key, _)| key.clone()).collect();
+        let written = generations.flat_map(|generation| generation.written(span, after));
+        let mut keys: Vec<Vec<u8>> = written.map(|(key, _)| key.to_vec()).collect();
         keys.sort_unstable();
         keys.dedup();
         Some(keys)
@@ -111,12 +145,11 @@ impl Recent {
         }
         let mut answer = Change::No;
         for generation in [&self.young, &self.old].into_iter().filter(|generation| generation.greatest > from) {
-            for (key, &newest) in generation.keys.range::<[u8], _>(super::bounds(span)) {
-                if newest > to {
-                    answer = Change::Unknown;
-                } else if newest > from {
-                    return Change::Yes(key.clone());
+            for (key, id) in generation.written(span, from) {
+                if id <= to {
+                    return Change::Yes(key.to_vec());
                 }
+                answer = Change::Unknown;
             }
         }
         answer
@@ -137,6 +170,26 @@ mod tests {
         assert_eq!(recent.changed(&all, TxnId(15), TxnId(20)), Change::No);
         assert_eq!(recent.changed(&all, TxnId(10), TxnId(14)), Change::Unknown, "an older version may lie between");
         assert_eq!(recent.changed(&Span::new("c", "d"), TxnId(10), TxnId(20)), Change::No);
+    }
+
+    #[test]
+    fn a_block_answers_like_its_keys() {
+        let (mut by_key, mut by_block) = (Recent::new(TxnId(0)), Recent::new(TxnId(0)));
+        let mut block = quorate_storage::sorted::BlockBuilder::default();
+        for key in [2, 4, 6] {
+            by_key.wrote(vec![key], TxnId(5));
+            block.push(&[key], &[]);
+        }
+        let block = block.finish().unwrap();
+        by_block.wrote_block(block.clone(), TxnId(5));
+        for span in (0..8).flat_map(|start| (0..8).map(move |end| Span::new([start], [end]))) {
+            for (from, to) in [(3, 4), (4, 5), (5, 6)].map(|(from, to)| (TxnId(from), TxnId(to))) {
+                assert_eq!(by_block.changed(&span, from, to), by_key.changed(&span, from, to));
+                assert_eq!(by_block.written_after(&span, from), by_key.written_after(&span, from));
+            }
+        }
+        (0..2 * MAX_BLOCKS).for_each(|_| by_block.wrote_block(block.clone(), TxnId(9)));
+        assert_eq!(by_block.changed(&Span::point(&[3]), TxnId(4), TxnId(9)), Change::Unknown);
     }
 
     #[test]

@@ -27,7 +27,7 @@ impl Reservation {
 
     pub fn contains(&self, key: &[u8]) -> bool {
         match self {
-            Reservation::Keys(keys) => keys.find(key).is_some(),
+            Reservation::Keys(keys) => keys.first_key() <= key && key <= keys.last_key() && keys.find(key).is_some(),
             Reservation::Span(span) if planted("span-holds-its-ends") => key == span.first || key == span.last,
             Reservation::Span(span) => span.first.as_slice() <= key && key <= span.last.as_slice(),
         }

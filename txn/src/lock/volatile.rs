@@ -21,6 +21,8 @@ use std::collections::{BTreeMap, BTreeSet, btree_map};
 
 /// Bytes of a packed lock besides its key.
 const PACKED_OVERHEAD: usize = 16;
+/// The last attempt in a table drops the map if it has more locks than these. Removing a few keeps its memory for the next one.
+const FEW_KEYS: usize = 8;
 
 /// Identifies the locks of an attempt in a range; never reused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -103,7 +105,16 @@ impl LockTable {
 
     /// Locks `key`, or queues under `ticket`. Returns whether the lock is held now.
     pub fn request(&mut self, key: &[u8], owner: Owner, lock: impl Into<LockSpec>, order: u32, ticket: Ticket) -> bool {
-        let wanted = Hold { owner, lock: lock.into(), order, renewed: order };
+        self.enter(key, Hold { owner, lock: lock.into(), order, renewed: order }, Some(ticket))
+    }
+
+    /// Locks `key` unless that needs a wait; in that case it changes nothing. Returns whether the lock is held now.
+    pub fn try_request(&mut self, key: &[u8], owner: Owner, lock: LockSpec, order: u32) -> bool {
+        self.enter(key, Hold { owner, lock, order, renewed: order }, None)
+    }
+
+    fn enter(&mut self, key: &[u8], wanted: Hold, ticket: Option<Ticket>) -> bool {
+        let Hold { owner, order, .. } = wanted;
         let entry = self.keys.entry(key.to_vec()).or_insert_with(|| LockQueue::of(key));
         if entry.renew(wanted) {
             // A lock of order 0 is never released on its own, so it must outlast the stronger one that covers it now.
@@ -112,11 +123,12 @@ impl LockTable {
             }
             return true;
         }
-        if !entry.knows(owner.attempt) {
+        let is_new = !entry.knows(owner.attempt);
+        let granted = entry.enter(wanted, ticket);
+        if is_new && (granted || ticket.is_some()) {
             enrol(&mut self.attempts, &mut self.last, owner).keys.push(key.to_vec());
         }
-        let granted = entry.enter(wanted, ticket);
-        if !granted {
+        if let Some(ticket) = ticket.filter(|_| !granted) {
             let before = self.waiting.insert(ticket, key.to_vec());
             invariant!(before.is_none(), "a ticket waits in two queues");
         }
@@ -144,6 +156,10 @@ impl LockTable {
     /// Whether another transaction than `own` has locked `key` against writers, and `own` has not locked it. An inserter that is
     /// about to find the key taken does not stop its deletion.
     pub fn keeps_out(&self, key: &[u8], own: StartId, is_deletion: bool) -> bool {
+        // A transaction that is alone in the range need not search its own locks.
+        if self.attempts.values().all(|known| known.owner.start == own) {
+            return false;
+        }
         let Some(entry) = self.keys.get(key) else { return false };
         let stops = |lock: LockSpec| {
             lock.mode.conflicts(LockMode::NoKeyUpdate) && !(is_deletion && lock.terms.keep == KeepLocks::Absent)
@@ -186,6 +202,10 @@ impl LockTable {
     /// The attempt has ended: its locks are free, its waiting requests are woken as unlocked.
     pub fn release(&mut self, attempt: Attempt) -> Vec<Wake> {
         let keys = self.attempts.remove(&attempt).map(|known| known.keys).unwrap_or_default();
+        if self.attempts.is_empty() && self.waiting.is_empty() && keys.len() > FEW_KEYS {
+            self.keys.clear();
+            return Vec::new();
+        }
         self.free(attempt, keys)
     }
 
@@ -364,6 +384,9 @@ impl LockTable {
 
     /// How many requests wait for locks that the attempt holds.
     pub fn waiting_for(&self, attempt: Attempt) -> usize {
+        if self.waiting.is_empty() {
+            return 0;
+        }
         let keys = self.attempts.get(&attempt).into_iter().flat_map(|known| &known.keys);
         keys.filter_map(|key| self.keys.get(key)).map(|entry| entry.waiters.len()).sum()
     }

@@ -186,6 +186,14 @@ fn ask_for(wants: impl Iterator<Item = Want>) -> Ask {
     })
 }
 
+fn reading_of(given: Allocation) -> Reading {
+    Reading { read_id: given.read_id, catalog_id: given.catalog_id }
+}
+
+fn both_of(given: Allocation) -> (Reading, CommitIds) {
+    (reading_of(given), CommitIds { commit_id: given.first_commit, catalog_id: given.catalog_id })
+}
+
 impl OracleClient {
     /// Asks the oracle of this node, or whichever node leads r2.
     pub(crate) fn new(node: NodeId, service: OracleService, peers: Peers) -> OracleClient {
@@ -236,14 +244,22 @@ impl OracleClient {
     }
 
     async fn reading(&self, want: Want) -> Result<Reading> {
-        let got = self.batched(want).await?;
-        Ok(Reading { read_id: got.read_id, catalog_id: got.catalog_id })
+        self.batched(want).await.map(reading_of)
     }
 
     /// A fresh S, and a commit ID above it.
     pub async fn read_and_commit_id(&self) -> Result<(Reading, CommitIds)> {
-        let Allocation { read_id, first_commit, catalog_id, .. } = self.batched(Want::Both).await?;
-        Ok((Reading { read_id, catalog_id }, CommitIds { commit_id: first_commit, catalog_id }))
+        self.batched(Want::Both).await.map(both_of)
+    }
+
+    /// [`OracleClient::read_id`] as a plain call; `None` if the oracle must be waited for.
+    pub(crate) fn read_id_now(&self) -> Option<Reading> {
+        self.allocate_now(Want::Read).map(reading_of)
+    }
+
+    /// [`OracleClient::read_and_commit_id`] as a plain call; `None` if the oracle must be waited for.
+    pub(crate) fn read_and_commit_id_now(&self) -> Option<(Reading, CommitIds)> {
+        self.allocate_now(Want::Both).map(both_of)
     }
 
     /// The largest ID that had been handed out at a time in the past (microseconds since 1970); `None` if that is longer ago
@@ -337,16 +353,20 @@ impl OracleClient {
             given = caller.ask(&ask).await?;
         }
         if ask.confirm && !ask.catalog && ask.as_of.is_none() {
-            self.learn(Dated { reading: Reading { read_id: given.read_id, catalog_id: given.catalog_id }, asked });
+            self.learn(Dated { reading: reading_of(given), asked });
         }
         Ok(given)
     }
 
+    fn allocate_now(&self, want: Want) -> Option<Allocation> {
+        self.service().serve_now(&ask_for(std::iter::once(want))).inspect(|_| crate::trace::count_oracle_request())
+    }
+
     async fn batched(&self, want: Want) -> Result<Allocation> {
-        crate::trace::count_oracle_request();
-        if let Some(allocation) = self.service().serve_now(&ask_for(std::iter::once(want))) {
+        if let Some(allocation) = self.allocate_now(want) {
             return Ok(allocation);
         }
+        crate::trace::count_oracle_request();
         self.answered(self.enqueue(want)).await
     }
 

@@ -6,9 +6,10 @@ use crate::api::{Base, Extent, LockClass, LockMode, LockTerms, Prepare, Read, Tx
 use crate::lock::{self, Change, Holder, KeyUse, Latch, LockSpec, Own, Reservation};
 use crate::mvcc::Unresolved;
 use crate::{Attempt, ImpliedLock, ReadSpan, TxnId};
+use either::Either::{self, Left, Right};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_storage::sorted::KeyBounds;
+use quorate_storage::sorted::{BlockBuilder, KeyBounds};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -76,10 +77,30 @@ pub(super) enum Over {
     Proposed,
 }
 
+/// The key or the span of a read. A plain read of one key has no [`Read`], which would own it.
+pub(super) trait Target {
+    fn key_or_span(&self) -> Either<&[u8], &Span>;
+}
+
+impl Target for Read {
+    fn key_or_span(&self) -> Either<&[u8], &Span> {
+        match self {
+            Read::Get { key } => Left(key),
+            Read::Scan { span, .. } => Right(span),
+        }
+    }
+}
+
+impl Target for &[u8] {
+    fn key_or_span(&self) -> Either<&[u8], &Span> {
+        Left(self)
+    }
+}
+
 /// A read that asks for admission.
-pub(super) struct Reading<'a> {
+pub(super) struct Reading<'a, T = Read> {
     pub attempt: Attempt,
-    pub reads: &'a [Read],
+    pub reads: &'a [T],
     /// The ID to promise.
     pub at: TxnId,
     /// Writes that may become visible at or below this ID must have finished.
@@ -91,30 +112,35 @@ pub(super) struct Reading<'a> {
 impl State {
     /// Enters reads into the read cache, unless a conflicting write is in flight. Returns the intents that the reads
     /// must treat as versions.
-    pub fn admit_read(&mut self, reading: &Reading<'_>) -> Result<Option<Arc<Unresolved>>, Block> {
-        self.not_frozen()?;
-        self.has_history(reading.at)?;
-        for read in reading.reads {
-            match read {
-                Read::Get { key } => self.key_settled(reading, key)?,
-                Read::Scan { span, .. } => self.span_settled(reading, span)?,
-            }
-        }
-        self.saw(reading.at);
-        for read in reading.reads.iter().filter(|_| !planted("promise-forgotten")) {
-            match read {
-                Read::Get { key } => self.cache.promise_key(key, reading.at, reading.attempt),
-                Read::Scan { span, .. } => self.cache.promise_span(span, reading.at, reading.attempt),
-            }
-        }
-        let keys = reading.reads.iter().map(|read| match read {
-            Read::Get { key } => lock::point(key),
-            Read::Scan { span, .. } => lock::bounds(span),
-        });
-        Ok(self.intents.unresolved(keys).filter(|_| !planted("committed-unseen")))
+    pub fn admit_read(&mut self, reading: &Reading<'_, impl Target>) -> Result<Option<Arc<Unresolved>>, Block> {
+        self.may_read(reading)?;
+        Ok(self.promise_read(reading))
     }
 
-    fn key_settled(&self, reading: &Reading<'_>, key: &[u8]) -> Result<(), Block> {
+    /// The first half of [`State::admit_read`]: checks that the reads need not wait, and that their versions exist.
+    pub fn may_read(&self, reading: &Reading<'_, impl Target>) -> Result<(), Block> {
+        self.not_frozen()?;
+        self.has_history(reading.at)?;
+        reading.reads.iter().try_for_each(|read| match read.key_or_span() {
+            Left(key) => self.key_settled(reading, key),
+            Right(span) => self.span_settled(reading, span),
+        })
+    }
+
+    /// The second half of [`State::admit_read`], under the same hold of the mutex.
+    pub fn promise_read(&mut self, reading: &Reading<'_, impl Target>) -> Option<Arc<Unresolved>> {
+        self.saw(reading.at);
+        for read in reading.reads.iter().filter(|_| !planted("promise-forgotten")) {
+            match read.key_or_span() {
+                Left(key) => self.cache.promise_key(key, reading.at, reading.attempt),
+                Right(span) => self.cache.promise_span(span, reading.at, reading.attempt),
+            }
+        }
+        let keys = reading.reads.iter().map(|read| read.key_or_span().either(lock::point, lock::bounds));
+        self.intents.unresolved(keys).filter(|_| !planted("committed-unseen"))
+    }
+
+    fn key_settled(&self, reading: &Reading<'_, impl Target>, key: &[u8]) -> Result<(), Block> {
         if !planted("latches-unseen") && self.latches.blocks_key(key, reading.settled) {
             return Err(Block::Busy(key.to_vec()));
         }
@@ -125,7 +151,7 @@ impl State {
         Ok(())
     }
 
-    fn span_settled(&self, reading: &Reading<'_>, span: &Span) -> Result<(), Block> {
+    fn span_settled(&self, reading: &Reading<'_, impl Target>, span: &Span) -> Result<(), Block> {
         if let Some(key) = self.latches.blocks_span(span, reading.settled, [reading.attempt; 2]) {
             return Err(Block::Busy(key.to_vec()));
         }
@@ -206,12 +232,16 @@ impl State {
     /// Latches the record and keys of a path-ONE commit; readers below its commit ID may pass. Promises its reads at
     /// that ID, and returns whether the recent writes show a change of them since its S.
     pub fn admit_commit(&mut self, prepare: &Prepare, record: &[u8], over: Over) -> Result<Vec<Change>, Block> {
-        self.admit_at(prepare, record, Patience::Unprepared, over)
+        let changes = self.admit_at(prepare, record, Patience::Unprepared, over)?;
+        self.latch_commit(prepare, record, prepare.commit_id);
+        Ok(changes)
     }
 
     /// Like `admit_commit`, for a vote on path FAST.
     pub fn admit_fast(&mut self, prepare: &Prepare, record: &[u8]) -> Result<Vec<Change>, Block> {
-        self.admit_at(prepare, record, Patience::Below(prepare.commit_id), Over::Committed)
+        let changes = self.admit_at(prepare, record, Patience::Below(prepare.commit_id), Over::Committed)?;
+        self.latch(prepare, record, prepare.commit_id);
+        Ok(changes)
     }
 
     fn admit_at(
@@ -224,9 +254,7 @@ impl State {
         let (meta, at) = (&prepare.meta, prepare.commit_id);
         self.keys_free(prepare, record, patience, over)?;
         self.nothing_promised(prepare)?;
-        let changes = self.promise_spans(meta, prepare.own(), &prepare.reads, (meta.read_id, at), patience)?;
-        self.latch(prepare, record, at);
-        Ok(changes)
+        self.promise_spans(meta, prepare.own(), &prepare.reads, (meta.read_id, at), patience)
     }
 
     /// Checks that no promise or proposed version on the keys of `prepare` rules out its commit ID.
@@ -252,7 +280,7 @@ impl State {
             self.saw(prepare.meta.read_id);
         }
         let above = self.max_seen.max(self.floor).max(self.raising.history);
-        self.latch(prepare, record, TxnId(above.0 + 1));
+        self.latch_commit(prepare, record, TxnId(above.0 + 1));
         Ok(above)
     }
 
@@ -407,14 +435,27 @@ impl State {
         if unresolved.is_empty() { Ok(()) } else { Err(Block::Unresolved(unresolved)) }
     }
 
+    /// Like [`State::latch`], for path ONE, which may latch many keys as one block. It has no claims to take over.
+    fn latch_commit(&mut self, prepare: &Prepare, record: &[u8], at: TxnId) {
+        let block = if self.latches.prefers_block(prepare.writes.len()) { block_of(&prepare.writes) } else { None };
+        let Some(keys) = block else { return self.latch(prepare, record, at) };
+        let latch = self.latch_record(prepare, record, at);
+        self.latches.take_block(record.to_vec(), keys, latch);
+    }
+
     fn latch(&mut self, prepare: &Prepare, record: &[u8], at: TxnId) {
+        let latch = self.latch_record(prepare, record, at);
+        for write in &prepare.writes {
+            self.latches.take(write.key.clone(), latch);
+        }
+    }
+
+    /// Latches the records of `prepare`, and notes its writes. Returns the latch for their keys.
+    fn latch_record(&mut self, prepare: &Prepare, record: &[u8], at: TxnId) -> Latch {
         self.write_rate.wrote();
         let latch = Latch { attempt: prepare.meta.attempt, at, claim: false };
         for record in [Some(record.to_vec()), superseded_latch(prepare)].into_iter().flatten() {
             self.latches.take(record, latch);
-        }
-        for write in &prepare.writes {
-            self.latches.take(write.key.clone(), latch);
         }
         if self.unclaimed.is_open() {
             for Write { key, value, base } in &prepare.writes {
@@ -423,6 +464,7 @@ impl State {
                 self.unclaimed.note(key, KeyUse::new(prepare.meta.start, mode, Extent::WHOLE));
             }
         }
+        latch
     }
 
     /// Latches the record of a decided attempt whose intents are to be resolved. A split does not wait for that.
@@ -467,6 +509,13 @@ impl State {
     pub fn not_frozen(&self) -> Result<(), Block> {
         if self.frozen { Err(Block::Busy(WHOLE_RANGE.to_vec())) } else { Ok(()) }
     }
+}
+
+/// The keys of `writes`, which ascend; `None` if there are none.
+fn block_of(writes: &[Write]) -> Option<Reservation> {
+    let mut keys = BlockBuilder::with_capacity(writes.len(), writes.iter().map(|write| write.key.len()).sum());
+    writes.iter().for_each(|write| keys.push(&write.key, &[]));
+    keys.finish().map(Reservation::Keys)
 }
 
 /// The way in which an intent blocks a request: by a wait or by a refusal.

@@ -28,7 +28,7 @@ use super::registers::{latch_key, outcome_of};
 use super::service::{Halt, Participant};
 use crate::api::{Base, Holding, Prepare, RecordKey, RegisterState, Reply, Write};
 use crate::commit::Core;
-use crate::lock::Change;
+use crate::lock::{BLOCK_KEYS, Change};
 use crate::mvcc::{self, EntryBatch};
 use crate::oracle::CommitIds;
 use crate::record::{self, Header};
@@ -86,7 +86,8 @@ impl Participant {
         let (mut batch, attempt) = (EntryBatch::with_capacity(prepare.writes.len()), record.attempt);
         self.mark(&mut batch, record, &prepare)?;
         self.versions(&mut batch, prepare.writes, attempt, commit_id)?;
-        let open = self.draw_ahead(attempt, commit_id).then(|| (attempt, batch.newest()));
+        // No proposed version replaces the latch of a key in a block.
+        let open = (self.draw_ahead(attempt, commit_id) && latched.has_keys()).then(|| (attempt, batch.newest()));
         let (latched, wrote) = (Some(latched), Some(commit_id));
         let entry = Entry { latched, wrote, open, ..Entry::new(view.descriptor.generation, batch) };
         let applied = self
@@ -152,7 +153,11 @@ impl Participant {
         }
     }
 
+    /// Takes over the latches of an admitted commit.
     pub(super) fn latched(self: &Arc<Self>, latch: Vec<u8>, prepare: &Prepare) -> Latched {
+        if prepare.writes.len() >= BLOCK_KEYS && self.state.lock().latches.has_block(&latch) {
+            return Latched::new(self, latch, Vec::new());
+        }
         Latched::new(self, latch, prepare.writes.iter().map(|write| write.key.clone()).collect())
     }
 

@@ -29,14 +29,18 @@ impl Rounds {
 }
 
 impl Participant {
-    /// Waits until a promise at `at` is allowed.
-    pub(super) async fn may_promise(self: &Arc<Self>, view: &ReplicaView, at: TxnId) -> Result<(), Halt> {
+    /// Whether a promise at `at` is allowed without a round.
+    pub(super) fn may_promise_now(&self, view: &ReplicaView, at: TxnId) -> bool {
         self.lease.saw(at.0);
-        if at.0 <= self.lease.bound()
+        at.0 <= self.lease.bound()
             || at.0 <= self.confirmed.load(Ordering::Acquire)
             || view.descriptor.only_voter() == Some(self.node)
             || planted("read-unconfirmed")
-        {
+    }
+
+    /// Waits until a promise at `at` is allowed.
+    pub(super) async fn may_promise(self: &Arc<Self>, view: &ReplicaView, at: TxnId) -> Result<(), Halt> {
+        if self.may_promise_now(view, at) {
             return Ok(());
         }
         let confirmed = {

@@ -13,13 +13,14 @@
 
 use super::admit::{Block, Reading};
 use super::holding::Locking;
+use super::lock_request::LockRequest;
 use super::read::NEWEST;
 use super::service::{Halt, Participant};
 use super::state::State;
 use super::wait::Waiting;
 use crate::TxnId;
 use crate::api::{Blob, KeepLocks, LockClass, LockWait, Read, ReadResult, RegisterState, Reply, TxnMeta};
-use crate::lock::{Grant, KeyUse, LockSpec, is_of_table};
+use crate::lock::{Grant, LockSpec, is_of_table};
 use crate::mvcc::{self, Unresolved, Version, Versions};
 use quorate_net::runtime::Instant;
 use quorate_storage::Span;
@@ -41,12 +42,9 @@ const MANY_INTENTS: usize = 64;
 
 /// A read that locks, and what it has locked so far.
 struct Locker<'a> {
-    meta: TxnMeta,
+    request: LockRequest,
     reads: &'a [Read],
-    lock: LockSpec,
     wait: LockWait,
-    /// The request's sequence number in its transaction.
-    order: u32,
     /// Rows of scans that are locked.
     locked: BTreeSet<Vec<u8>>,
     /// Keys that are left out because another transaction holds them.
@@ -55,10 +53,6 @@ struct Locker<'a> {
     waited: bool,
     /// The end of its [`MOMENT`] for the commits of the locks' holders, once it has met one.
     pauses_until: Option<Instant>,
-    /// The grant of the attempt's locks, if it has any.
-    grant: Option<Grant>,
-    /// The greatest ID at which a former holder of these locks may have committed, if that is above S.
-    after: TxnId,
 }
 
 /// The result of reading the newest state.
@@ -79,13 +73,12 @@ impl Participant {
         locking: Locking,
     ) -> Result<(Reply, Option<Grant>, TxnId), Halt> {
         let Locking { meta, ref reads, lock: (mode, wait), speculative, terms, order, held } = locking;
-        let (lock, after) = (LockSpec { mode, terms }, meta.read_id);
+        let request = LockRequest::new(meta, LockSpec { mode, terms }, order, held);
         let page = if wait == LockWait::SkipLocked { self.first_page(meta, reads)? } else { None };
         let reads = page.as_ref().map_or(reads.as_slice(), |(page, _)| std::slice::from_ref(page));
         let (locked, skipped) = (BTreeSet::new(), BTreeSet::new());
         let (waited, pauses_until) = (false, None);
-        let mut locker =
-            Locker { meta, reads, lock, after, wait, order, locked, skipped, waited, pauses_until, grant: held };
+        let mut locker = Locker { request, reads, wait, locked, skipped, waited, pauses_until };
         for read in reads {
             if let Read::Get { key } = read {
                 self.lock_key(view, &mut locker, key).await?;
@@ -95,7 +88,7 @@ impl Participant {
             && let [Read::Get { key }] = reads
             && let Some(reply) = self.speculate(&locker, key)?
         {
-            return Ok((reply, locker.grant, locker.after));
+            return Ok((reply, locker.request.grant, locker.request.after));
         }
         for _ in 0..MAX_ROUNDS {
             let Newest { results, at, shown } = self.read_newest(view, &mut locker).await?;
@@ -115,20 +108,24 @@ impl Participant {
                     if !locker.keep_free(&mut state, &results) {
                         continue;
                     }
-                    locker.release(&mut state, &Vec::from_iter(taken));
+                    locker.request.release(&mut state, &Vec::from_iter(taken));
                 } else if terms.keep == KeepLocks::Present {
                     let free = reads.iter().zip(&results).filter_map(|pair| match pair {
                         (Read::Get { key }, ReadResult::Value(None)) if is_of_table(key) => Some(key.as_slice()),
                         _ => None,
                     });
-                    locker.release(&mut self.state.lock(), &Vec::from_iter(free));
+                    locker.request.release(&mut self.state.lock(), &Vec::from_iter(free));
                 }
                 let mut results = locker.without_skipped(results);
                 if let (Some((_, rest)), [ReadResult::Pairs { resume, .. }]) = (&page, results.as_mut_slice()) {
                     let Span { start, end } = resume.take().unwrap_or_else(|| rest.clone());
                     *resume = Some(Span { start: start.min(rest.start.clone()), end: end.max(rest.end.clone()) });
                 }
-                return Ok((Reply::Rows { results, newest, drawn, speculated: None }, locker.grant, locker.after));
+                return Ok((
+                    Reply::Rows { results, newest, drawn, speculated: None },
+                    locker.request.grant,
+                    locker.request.after,
+                ));
             }
             for key in found {
                 if self.lock_key(view, &mut locker, &key).await? {
@@ -162,16 +159,16 @@ impl Participant {
         };
         let Some(proposed) = proposed else { return Ok(None) };
         let Version { id, value } = mvcc::decode_newest(&proposed.stored).map_err(|error| self.failed(error))?;
-        let at = id.max(locker.meta.read_id);
-        let (newest, drawn) = ((at > locker.meta.read_id).then_some(at), self.drawn_ahead(at));
+        let at = id.max(locker.request.meta.read_id);
+        let (newest, drawn) = ((at > locker.request.meta.read_id).then_some(at), self.drawn_ahead(at));
         let results = vec![ReadResult::Value(value.map(Blob))];
         Ok(Some(Reply::Rows { results, newest, drawn, speculated: Some(id) }))
     }
 
     /// Locks one key; `false` if it was skipped.
     async fn lock_key(&self, view: &ReplicaView, locker: &mut Locker<'_>, key: &[u8]) -> Result<bool, Halt> {
-        let owner = locker.meta.owner();
-        let is_instant = locker.lock.terms.keep == KeepLocks::Nothing;
+        let owner = locker.request.meta.owner();
+        let is_instant = locker.request.lock.terms.keep == KeepLocks::Nothing;
         if locker.wait != LockWait::Wait {
             self.await_committers(view, locker, key).await?;
         }
@@ -181,18 +178,18 @@ impl Participant {
                 // The locks are being handed over to another leader.
                 return Err(Box::new(Reply::NotReady));
             }
-            if locker.wait != LockWait::Wait && state.locks.would_wait(key, owner, locker.lock) {
+            if locker.wait != LockWait::Wait && state.locks.would_wait(key, owner, locker.request.lock) {
                 return locker.give_up(key);
             }
-            if is_instant && !state.locks.would_wait(key, owner, locker.lock) {
-                locker.note_use(&mut state, key);
+            if is_instant && !state.locks.would_wait(key, owner, locker.request.lock) {
+                locker.request.note_use(&mut state, key);
                 return Ok(true);
             }
             let ticket = state.ticket();
-            let is_granted = state.locks.request(key, owner, locker.lock, locker.order, ticket);
+            let is_granted = state.locks.request(key, owner, locker.request.lock, locker.request.order, ticket);
             self.watch(&mut state);
             if is_granted {
-                return locker.got(&mut state, key);
+                return locker.request.got(&mut state, key).map(|()| true);
             }
             Waiting::new(self, (ticket, state.expect(ticket)))
         };
@@ -202,9 +199,9 @@ impl Participant {
         self.current(view.descriptor.generation)?;
         let mut state = self.state.lock();
         if is_instant {
-            locker.release(&mut state, &[key]);
+            locker.request.release(&mut state, &[key]);
         }
-        locker.got(&mut state, key)
+        locker.request.got(&mut state, key).map(|()| true)
     }
 
     /// Waits a moment while a lock on `key` stops the request, and its holder has voted in this range.
@@ -227,7 +224,8 @@ impl Participant {
 
     /// Reads the newest state once no write to it is in flight, and promises it at the ID where it is valid.
     async fn read_newest(self: &Arc<Self>, view: &ReplicaView, locker: &mut Locker<'_>) -> Result<Newest, Halt> {
-        let mut at = locker.meta.read_id;
+        let read_id = locker.request.meta.read_id;
+        let mut at = read_id;
         for _ in 0..MAX_ROUNDS {
             self.may_promise(view, at).await?;
             let unresolved = self.admit_newest(view, locker, at).await?;
@@ -236,10 +234,10 @@ impl Participant {
             let versions = Versions::new(self.engine.as_ref(), unresolved.as_deref()).with_deletions_after(promised);
             let read = self.evaluate_reads(locker.reads, NEWEST, versions);
             let mut read = read.map_err(|error| self.failed(error))?;
-            self.still_whole(locker.meta.read_id)?;
+            self.still_whole(read_id)?;
             self.current(view.descriptor.generation)?;
             if read.greatest <= at {
-                if read.shown > locker.meta.read_id && !locker.skipped.is_empty() {
+                if read.shown > read_id && !locker.skipped.is_empty() {
                     // A skipped row may bear the ID of a large commit that is not decided.
                     let reads = locker.kept(&read.results);
                     let kept = self.evaluate_reads(&reads, NEWEST, versions);
@@ -248,7 +246,7 @@ impl Participant {
                         read.shown = read.shown.min(kept.greatest);
                     }
                 }
-                if at > locker.meta.read_id && locker.lock.terms.class == LockClass::Firm {
+                if at > read_id && locker.request.lock.terms.class == LockClass::Firm {
                     self.release_deleted(locker, &read.results, versions)?;
                 }
                 return Ok(Newest { results: read.results, at, shown: read.shown });
@@ -266,17 +264,17 @@ impl Participant {
         results: &[ReadResult],
         versions: Versions<'_>,
     ) -> Result<(), Halt> {
-        if locker.lock.terms.keep != KeepLocks::All {
+        if locker.request.lock.terms.keep != KeepLocks::All {
             return Ok(());
         }
-        let versions = versions.with_deletions_after(locker.meta.read_id);
+        let versions = versions.with_deletions_after(locker.request.meta.read_id);
         let mut gone = locker.locked.clone();
         for (read, result) in locker.reads.iter().zip(results) {
             match (read, result) {
                 // The guard of a constraint has no value either, but no tombstone.
                 (Read::Get { key }, ReadResult::Value(None)) => {
                     let alone = self.evaluate_reads(std::slice::from_ref(read), NEWEST, versions);
-                    if alone.map_err(|error| self.failed(error))?.greatest > locker.meta.read_id {
+                    if alone.map_err(|error| self.failed(error))?.greatest > locker.request.meta.read_id {
                         gone.insert(key.clone());
                     }
                 }
@@ -290,7 +288,7 @@ impl Participant {
         }
         gone.retain(|key| is_of_table(key));
         locker.locked.retain(|key| !gone.contains(key));
-        locker.release(&mut self.state.lock(), &Vec::from_iter(gone.iter().map(Vec::as_slice)));
+        locker.request.release(&mut self.state.lock(), &Vec::from_iter(gone.iter().map(Vec::as_slice)));
         Ok(())
     }
 
@@ -305,13 +303,13 @@ impl Participant {
         loop {
             let mut held = Vec::new();
             let reading = Reading {
-                attempt: locker.meta.attempt,
+                attempt: locker.request.meta.attempt,
                 reads: locker.reads,
                 at,
                 settled: NEWEST,
                 skipped: &locker.skipped,
             };
-            let admission = self.admit(view, locker.meta.attempt, |state| match state.admit_read(&reading) {
+            let admission = self.admit(view, locker.request.meta.attempt, |state| match state.admit_read(&reading) {
                 Err(Block::Intent(key)) if !patient && (waited || state.intents.is_put_aside(&key)) => {
                     held.push(key);
                     for read in locker.reads.iter().filter(|_| locker.wait == LockWait::SkipLocked) {
@@ -348,18 +346,9 @@ impl Participant {
 }
 
 impl Locker<'_> {
-    /// Gives up the locks that this request has taken on some keys.
-    fn release(&self, state: &mut State, keys: &[&[u8]]) {
-        // Locks that are being handed over must stay as they were packed.
-        if !keys.is_empty() && !state.frozen {
-            let wakes = state.locks.release_taken(self.meta.attempt, self.order, keys);
-            state.deliver(wakes);
-        }
-    }
-
     /// If the request would wait for `key`: a key with an intent of one of its holders, whose commit is about to be decided.
     fn written_by_committer(&self, state: &State, key: &[u8]) -> Option<Vec<u8>> {
-        if state.intents.is_empty() || !state.locks.would_wait(key, self.meta.owner(), self.lock) {
+        if state.intents.is_empty() || !state.locks.would_wait(key, self.request.meta.owner(), self.request.lock) {
             return None;
         }
         let span = Span::point(key);
@@ -373,32 +362,10 @@ impl Locker<'_> {
         let mut is_current = true;
         for pair in self.reads.iter().zip(results) {
             if let (Read::Get { key }, ReadResult::Value(None)) = pair {
-                state.locks.found_free(key, self.meta.attempt);
-                is_current &= !state.latches.is_held(key);
+                is_current &= self.request.keep_free(state, key);
             }
         }
         is_current
-    }
-
-    /// Notes the lock as a rival of those that an earlier leader has granted.
-    fn note_use(&self, state: &mut State, key: &[u8]) {
-        if state.unclaimed.is_open() {
-            state.unclaimed.note(key, KeyUse::new(self.meta.start, self.lock.mode, self.lock.terms.extent));
-        }
-    }
-
-    /// Notes that a key was locked, and fails if the attempt's grant has changed.
-    fn got(&mut self, state: &mut State, key: &[u8]) -> Result<bool, Halt> {
-        self.note_use(state, key);
-        if is_of_table(key) && !planted("former-holder-forgotten") {
-            self.after = state.former.latest(key, self.lock, self.after.max(state.floor));
-        }
-        let grant = state.locks.grant_of(self.meta.attempt);
-        if (grant.is_none() || self.grant.is_some() && self.grant != grant) && !planted("grant-unchecked") {
-            return Err(Box::new(Reply::Aborted));
-        }
-        self.grant = grant;
-        Ok(true)
     }
 
     /// Handles a key that another transaction holds, for a request that does not wait.

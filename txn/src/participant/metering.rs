@@ -1,11 +1,41 @@
 //! The leader's records of its use, from which the node places and cuts ranges.
 
 use super::service::Participant;
+use crate::api::{Read, Request, TxnMeta};
 use crate::footprint::Footprint;
-use crate::{Traffic, Usage};
+use crate::{Traffic, Usage, heat};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 impl Participant {
+    /// Counts a request as load, and offers it to the samples of keys and of transactions.
+    pub(super) fn count(&self, request: &Request) {
+        self.seams.requests.fetch_add(1, Ordering::Relaxed);
+        if let Some(meta) = transaction_of(request) {
+            let serial = self.meter.lock().record(meta, request);
+            self.note_heat(serial, request);
+        }
+    }
+
+    /// Counts a plain read of one key like a request. That is built only if a sample wants it.
+    pub(super) fn count_get(&self, meta: &TxnMeta, key: &[u8]) {
+        let request = || {
+            let reads = vec![Read::Get { key: key.to_vec() }];
+            Request::Read { meta: *meta, reads, lock: None, speculative: false }
+        };
+        self.seams.requests.fetch_add(1, Ordering::Relaxed);
+        let serial = self.meter.lock().record_read(meta, request);
+        if heat::is_sampled(serial) {
+            self.note_heat(serial, &request());
+        }
+    }
+
+    fn note_heat(&self, serial: u64, request: &Request) {
+        if let Some(touch) = heat::sampled(serial, request) {
+            self.seams.heat.lock().add(touch);
+        }
+    }
+
     /// How long this leadership has lasted, and which node has sent most of its requests.
     pub fn usage(&self) -> (Duration, Usage) {
         (self.runtime.now().duration_since(self.since), self.meter.lock().usage)
@@ -29,5 +59,19 @@ impl Participant {
     pub fn end_sample(&self) -> Vec<Footprint> {
         let sampler = self.meter.lock().sampler.take();
         sampler.map(|sampler| sampler.finish()).unwrap_or_default()
+    }
+}
+
+/// The transaction that a request reads, locks or writes for.
+fn transaction_of(request: &Request) -> Option<&TxnMeta> {
+    match request {
+        Request::Read { meta, .. }
+        | Request::Lock { meta, .. }
+        | Request::LockWith { meta, .. }
+        | Request::ReadWithGaps { meta, .. }
+        | Request::Promise { meta, .. }
+        | Request::Refresh { meta, .. }
+        | Request::Reduce { meta, .. } => Some(meta),
+        other => other.prepare().map(|prepare| &prepare.meta),
     }
 }

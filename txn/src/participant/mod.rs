@@ -16,7 +16,8 @@
 //!             reclaim.rs (locks after a crash)
 //!   merges    seal.rs (the right side)   absorb.rs (the left side)   flushes.rs   pins.rs (boundaries that stay)
 //!   state     state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
-//!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
+//!   reads     read.rs   locked_read.rs   lock_request.rs   plain.rs (calls of the own gateway that need no waiting)
+//!             confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
 //!             follower.rs (promises of the whole range, under which other replicas read)   large_values.rs
 //!             copies.rs (those promises while the range is hardly written)   gaps.rs (the absent keys behind a miss)
@@ -83,10 +84,12 @@ mod holding;
 mod horizon;
 mod housekeeping;
 mod large_values;
+mod lock_request;
 mod locked_read;
 mod memory;
 mod metering;
 mod pins;
+mod plain;
 mod prepare;
 mod prepared_locks;
 mod propose;
@@ -110,6 +113,7 @@ pub(crate) use atomic::{Atomic, commit_atomically};
 pub(crate) use follower::HeldPromise;
 pub use gateways::{Alive, Gateways};
 pub use horizon::HOLD_LIMIT;
+pub(crate) use lock_request::LockRequest;
 pub(crate) use reduce::SHORT_WORK;
 pub use registry::Participants;
 pub use seal::{MergeRule, Merged};

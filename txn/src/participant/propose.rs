@@ -51,6 +51,11 @@ impl Latched {
         self.keys.push(key);
     }
 
+    /// Whether it has latched keys one by one.
+    pub fn has_keys(&self) -> bool {
+        !self.keys.is_empty()
+    }
+
     /// Takes over the latch of the whole range.
     pub fn whole(participant: &Arc<Participant>) -> Latched {
         let mut latched = Latched::nothing(participant);
@@ -71,7 +76,9 @@ impl Drop for Latched {
             state.wake(WHOLE_RANGE);
         }
         state.unlatch(std::mem::take(&mut self.keys), self.proposed, self.wrote);
-        state.unlatch(self.record.take().into_iter().collect(), None, None);
+        if let Some(record) = &self.record {
+            state.unlatch_record(record, self.wrote);
+        }
     }
 }
 

@@ -222,22 +222,26 @@ impl Participant {
 
     /// Checks and counts a request; returns the view under which it is evaluated.
     pub(super) fn accept(&self, request: &RangeRequest) -> Result<ReplicaView, Halt> {
-        let view = self.current(request.generation)?;
-        if !self.is_ready() {
-            return Err(Box::new(if self.is_stopped() { *self.not_leader(false) } else { Reply::NotReady }));
-        }
+        self.check(request).inspect(|_| self.count(&request.request))
+    }
+
+    /// Like [`Participant::accept`], without the count.
+    pub(super) fn check(&self, request: &RangeRequest) -> Result<ReplicaView, Halt> {
+        let view = self.ready_view(request.generation)?;
         if !is_well_formed(&request.request) {
             return Err(malformed());
         }
         if !covers(&view, &request.request) {
             return Err(self.epoch_mismatch(&view));
         }
-        self.seams.requests.fetch_add(1, Ordering::Relaxed);
-        if let Some(meta) = transaction_of(&request.request) {
-            let serial = self.meter.lock().record(meta, &request.request);
-            if let Some(touch) = crate::heat::sampled(serial, &request.request) {
-                self.seams.heat.lock().add(touch);
-            }
+        Ok(view)
+    }
+
+    /// Like [`Participant::current`], for a new request: the leadership must be ready too.
+    pub(super) fn ready_view(&self, generation: u64) -> Result<ReplicaView, Halt> {
+        let view = self.current(generation)?;
+        if !self.is_ready() {
+            return Err(Box::new(if self.is_stopped() { *self.not_leader(false) } else { Reply::NotReady }));
         }
         Ok(view)
     }
@@ -348,20 +352,6 @@ impl Participant {
 
 fn malformed() -> Halt {
     Box::new(Reply::Failed("a malformed request".into()))
-}
-
-/// The transaction that a request reads, locks or writes for.
-fn transaction_of(request: &Request) -> Option<&TxnMeta> {
-    match request {
-        Request::Read { meta, .. }
-        | Request::Lock { meta, .. }
-        | Request::LockWith { meta, .. }
-        | Request::ReadWithGaps { meta, .. }
-        | Request::Promise { meta, .. }
-        | Request::Refresh { meta, .. }
-        | Request::Reduce { meta, .. } => Some(meta),
-        other => other.prepare().map(|prepare| &prepare.meta),
-    }
 }
 
 /// The record that a request is for, and the message to its register.

@@ -303,14 +303,25 @@ impl State {
     pub fn unlatch(&mut self, keys: Vec<Vec<u8>>, proposed: Option<Attempt>, wrote: Option<TxnId>) {
         for key in keys {
             self.latches.release(&key, proposed);
-            if let Some(block) = self.latches.release_block(&key) {
-                self.wake_block(&block);
-            }
             self.wake(&key);
             if let Some(id) = wrote {
                 self.recent.wrote(key, id);
             }
         }
+        self.look_again();
+    }
+
+    /// Releases the latch of a record, and the block that was taken with it. With `wrote`, notes that the keys of that block have
+    /// a version at that ID.
+    pub fn unlatch_record(&mut self, record: &[u8], wrote: Option<TxnId>) {
+        self.latches.release(record, None);
+        if let Some(block) = self.latches.release_block(record) {
+            self.wake_block(&block);
+            if let (Reservation::Keys(keys), Some(id)) = (block, wrote.filter(|_| !planted("block-unnoted"))) {
+                self.recent.wrote_block(keys, id);
+            }
+        }
+        self.wake(record);
         self.look_again();
     }
 

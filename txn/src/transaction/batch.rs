@@ -8,10 +8,15 @@ use crate::api::Base;
 use crate::error::Result;
 use ahash::AHashSet;
 use quorate_storage::Span;
+use smallvec::SmallVec;
 use std::ops::Range;
 
 /// Fewer writes than these are buffered one by one, where later reads find them faster.
 const MANY: usize = 256;
+/// Up to so many keys are sorted by comparing them whole.
+const FEW_KEYS: usize = 32;
+/// How often a sort abbreviates keys before it compares the remaining ties whole.
+const SORT_ROUNDS: u8 = 3;
 
 /// Writes in any order; of two for one key, the later one counts. Keys that lie close together, as those of one index,
 /// make the cheapest batch.
@@ -75,21 +80,44 @@ impl WriteBatch {
         if self.keys().is_sorted() {
             return (0..self.count()).collect();
         }
-        // The eight bytes after the common prefix decide most comparisons, without reading the keys.
-        let (first, _) = self.get(0);
-        let common = |most, key: &[u8]| common_prefix(key, &first[..most]);
-        let prefix = self.keys().fold(first.len(), common);
-        let abbreviated =
-            |key: &[u8]| u64::from_be_bytes(std::array::from_fn(|at| *key.get(prefix + at).unwrap_or(&0)));
-        let mut order: Vec<(u64, usize)> = self.keys().map(abbreviated).zip(0..).collect();
+        self.order_of(0..self.count()).collect()
+    }
+
+    /// The indexes `places` in the order of their keys.
+    pub(super) fn order_of(&self, places: impl Iterator<Item = usize>) -> impl Iterator<Item = usize> {
+        let mut order: SmallVec<[(u64, usize); FEW_KEYS]> = places.map(|place| (0, place)).collect();
+        self.sort_places(&mut order, SORT_ROUNDS);
+        order.into_iter().map(|(_, place)| place)
+    }
+
+    /// Sorts by the eight bytes after the common prefix, which decide most comparisons without reading the keys. Ties take further
+    /// rounds: in a batch for several indexes, the first one only tells those apart.
+    fn sort_places(&self, order: &mut [(u64, usize)], rounds: u8) {
+        let key = |place: usize| self.get(place).0;
+        if rounds == 0 || order.len() <= FEW_KEYS {
+            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+            order.sort_unstable_by_key(|(_, place)| (key(*place), *place));
+            return;
+        }
+        let prefix = order.iter().fold(key(order[0].1), |prefix, (_, place)| match key(*place) {
+            key if key.starts_with(prefix) => prefix,
+            key => &prefix[..common_prefix(key, prefix)],
+        });
+        for (short, place) in order.iter_mut() {
+            *short = abbreviated(&key(*place)[prefix.len()..]);
+        }
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         order.sort_unstable_by_key(|(short, _)| *short);
-        for tied in order.chunk_by_mut(|one, other| one.0 == other.0) {
-            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
-            tied.sort_unstable_by_key(|(_, place)| self.get(*place).0);
+        for tied in order.chunk_by_mut(|one, other| one.0 == other.0).filter(|tied| tied.len() > 1) {
+            self.sort_places(tied, rounds - 1);
         }
-        order.into_iter().map(|(_, place)| place).collect()
     }
+}
+
+/// The first eight bytes, padded with zeros, as a number that sorts like them.
+fn abbreviated(bytes: &[u8]) -> u64 {
+    let padded = || std::array::from_fn(|at| bytes.get(at).copied().unwrap_or(0));
+    u64::from_be_bytes(bytes.first_chunk().copied().unwrap_or_else(padded))
 }
 
 /// The number of leading bytes that two keys share.
@@ -156,5 +184,26 @@ impl Transaction {
         self.overlay.write_all(batch, base);
         self.memory.keys(batch.count(), batch.keys().map(<[u8]>::len).sum());
         self.count_sorted();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use quorate_sort::IndirectSort;
+
+    proptest! {
+        #[test]
+        fn orders_by_key_and_then_by_arrival(keys in vec(vec((0u8..2, 0usize..12), 0..5), 0..300)) {
+            // Runs of equal bytes make ties that outlast several rounds, and keys that differ only in trailing zeros.
+            let expand = |runs: &Vec<(u8, usize)>| Vec::from_iter(runs.iter().flat_map(|(byte, count)| vec![*byte; *count]));
+            let mut batch = WriteBatch::default();
+            keys.iter().for_each(|runs| batch.push(&expand(runs), None));
+            let mut expected = Vec::from_iter(0..keys.len());
+            expected.indirect_sort_by_key(|place| batch.get(*place).0);
+            prop_assert_eq!(batch.order(), expected);
+        }
     }
 }

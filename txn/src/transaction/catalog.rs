@@ -225,9 +225,22 @@ impl Transaction {
         if !self.catalog_holds(to.catalog_id, to.read_id).await? {
             return Err(Error::Retry(RetryReason::CatalogChanged));
         }
+        self.adopt_catalog(to);
+        Ok(())
+    }
+
+    /// Goes on with the catalog of `to`, in which the dependencies are unchanged.
+    pub(super) fn adopt_catalog(&mut self, to: Reading) {
         (self.catalog.id, self.catalog.seen) = (to.catalog_id, to.read_id);
         self.catalog_assumed = false;
-        Ok(())
+    }
+
+    /// Drops the dependencies that end with a statement at READ COMMITTED: all of them, if the commit has nothing to check.
+    pub(super) fn end_statement(&mut self) {
+        if self.overlay.is_empty() && self.promised.is_empty() && self.promised_before.is_empty() {
+            self.catalog.forget();
+        }
+        self.catalog.forget_reads();
     }
 
     /// Prepares the running statement for the effects of a schema change that is newer than S. At SERIALIZABLE, S moves past it.

@@ -263,13 +263,18 @@ impl Client {
     ///
     /// # Errors
     /// [`crate::Error::Unavailable`] when the oracle cannot be reached.
-    #[crate::boxed]
     pub async fn begin(&self, options: TxnOptions) -> Result<Transaction> {
+        if let Some(txn) = self.begin_now(options) {
+            return Ok(txn);
+        }
+        self.begin_waiting(options).await
+    }
+
+    #[crate::boxed]
+    async fn begin_waiting(&self, options: TxnOptions) -> Result<Transaction> {
         let watch = self.watch(options, false);
         let (reading, drawn) = self.first_ids(options.first).await?;
-        let mut txn = self.begin_reading(options, reading, watch);
-        txn.drawn = drawn;
-        Ok(txn)
+        Ok(self.begin_drawn(options, reading, drawn, watch))
     }
 
     /// A fresh S, and a commit ID if the transaction will need one at once.
@@ -416,10 +421,20 @@ impl Client {
         reading: Reading,
         watch: Option<Box<Watch>>,
     ) -> Transaction {
+        self.begin_drawn(options, reading, None, watch)
+    }
+
+    /// Begins a transaction at `reading`, with the commit ID that was `drawn` along with it, if any.
+    pub(super) fn begin_drawn(
+        &self,
+        options: TxnOptions,
+        reading: Reading,
+        drawn: Option<CommitIds>,
+        watch: Option<Box<Watch>>,
+    ) -> Transaction {
         let attempt = self.next_attempt(reading.read_id);
-        self.shared.open.begins(attempt, options.isolation);
         let start = options.start.unwrap_or(StartId { read_id: reading.read_id, first: attempt });
-        Transaction::new(self.clone(), options, attempt, start, reading, watch)
+        Transaction::new(self.clone(), options, attempt, start, reading, drawn, watch)
     }
 
     /// The open transactions of this gateway.

@@ -28,7 +28,7 @@ use crate::router::{Answer, Route};
 use crate::trace::{CommitPath, Event, Phase, Reason, Recorder};
 use crate::{ReadSpan, TxnId};
 use bytes::Bytes;
-use futures::future::join;
+use futures::future::{Either, join, ready};
 use quorate_net::Backoff;
 use quorate_net::runtime::boxed;
 use quorate_storage::mutation::planted;
@@ -56,14 +56,22 @@ impl Outside {
 }
 
 impl Transaction {
-    /// Makes the writes durable and visible, all or none; ends the transaction either way.
+    /// Makes the writes durable and visible, all or none; ends the transaction either way. One that has only read may
+    /// end before the future is polled.
     ///
     /// # Errors
     /// [`Error::Retry`]: nothing was committed, run the transaction again. [`Error::Unavailable`]: nothing was
     /// committed. [`Error::Ambiguous`]: the outcome is unknown. [`Error::ReadOnly`], [`Error::TooLarge`].
     /// [`Error::OutOfMemory`]: nothing was tried yet, the transaction is still open.
+    pub fn commit(&mut self) -> impl Future<Output = Result<Committed>> + Send + Unpin {
+        match self.commit_now() {
+            Some(committed) => Either::Left(ready(Ok(committed))),
+            None => Either::Right(self.commit_waiting()),
+        }
+    }
+
     #[crate::boxed]
-    pub async fn commit(&mut self) -> Result<Committed> {
+    async fn commit_waiting(&mut self) -> Result<Committed> {
         self.check_open()?;
         self.make_room().await?;
         if self.has_pieces() {
@@ -79,18 +87,7 @@ impl Transaction {
             // Boxed, so that the future of a read-only transaction stays small.
             (Ok(()), Some(recorder)) => boxed(|| self.commit_writes(recorder)).await,
         };
-        self.finished = true;
-        if result.is_ok() {
-            self.speculation_confirmed();
-            self.keep_postponing();
-        }
-        if let Some(watch) = &mut self.watch {
-            watch.ends(match &result {
-                Ok((commit_id, _)) => End::Committed(*commit_id),
-                Err(Error::Ambiguous) => End::Unknown,
-                Err(_) => End::Aborted,
-            });
-        }
+        self.conclude(&result);
         // As after a rollback, no write tells the ranges of the end, and the client may try the rows through another node at once.
         self.keeps_out |= recorder.is_none() && self.locker.is_some() && self.has_firm_locks();
         self.release().await;
@@ -102,6 +99,22 @@ impl Transaction {
             path,
             trace: recorder.map(Recorder::finish).unwrap_or_default(),
         })
+    }
+
+    /// Ends the transaction with the result of its commit, and tells the observer.
+    pub(super) fn conclude(&mut self, result: &Result<(Option<TxnId>, CommitPath)>) {
+        self.finished = true;
+        if result.is_ok() {
+            self.speculation_confirmed();
+            self.keep_postponing();
+        }
+        if let Some(watch) = &mut self.watch {
+            watch.ends(match result {
+                Ok((commit_id, _)) => End::Committed(*commit_id),
+                Err(Error::Ambiguous) => End::Unknown,
+                Err(_) => End::Aborted,
+            });
+        }
     }
 
     async fn commit_writes(&mut self, recorder: &Recorder) -> Result<(Option<TxnId>, CommitPath)> {

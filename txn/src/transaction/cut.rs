@@ -117,6 +117,8 @@ impl Transaction {
     pub(super) async fn cut(&mut self) -> Result<(Vec<Part>, Vec<ReadSpan>)> {
         invariant!(!self.is_deferred(), "a transaction commits before its S is chosen");
         self.bound_reads();
+        // One lookup by hash for each key that is read and written saves sorting it, and searching for it.
+        self.reads.drop_guarded(|key| self.overlay.set_base(key, Base::NotAfter(self.read_id)));
         self.reads.settle();
         if !self.overlay.spilled.is_empty() {
             Box::pin(self.split_ahead()).await?;
@@ -124,7 +126,7 @@ impl Transaction {
         let mut parts = self.cut_writes().await?;
         let mut reads = if self.options.isolation == Isolation::Serializable {
             // If the disk cannot be read, the read stays in the set, which is safe.
-            self.reads.spans(|key| matches!(self.overlay.get(key), Ok(Some(_))))
+            self.reads.spans(|key| self.overlay.has(key))
         } else {
             self.promised_spans()
         };

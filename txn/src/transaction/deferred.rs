@@ -109,10 +109,7 @@ impl Transaction {
                 (reading.read_id, Catalog::of(reading), reading.catalog_id);
             return Ok(());
         }
-        if self.overlay.is_empty() && self.promised.is_empty() && self.promised_before.is_empty() {
-            // The earlier statements' dependencies need no more checks.
-            self.catalog.forget();
-        }
+        self.end_statement();
         self.move_catalog(reading).await?;
         self.move_read_id(reading.read_id).await
     }

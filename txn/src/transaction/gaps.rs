@@ -164,7 +164,7 @@ impl Transaction {
     }
 
     /// Whether another node leads the range; `None` if the transaction does not track its misses there.
-    fn tracks_misses(&self, route: &Route) -> Option<bool> {
+    pub(super) fn tracks_misses(&self, route: &Route) -> Option<bool> {
         let writes = self.overlay.mark();
         let is_remote = writes > 0 && self.client.is_networked() && !self.client.router().is_local(route.descriptor.id);
         ((is_remote || writes >= LOCAL_STREAK) && self.client.version().has(Feature::Gaps)).then_some(is_remote)
@@ -176,14 +176,20 @@ impl Transaction {
         let Some(is_remote) = self.tracks_misses(route).filter(|_| reads.len() <= MOST_GAPS) else { return wanted };
         for read in reads {
             let Read::Get { key } = read else { continue };
-            let streak = self.gaps.streak(key, self.read_id).filter(|streak| streak.is_due(is_remote));
-            let habit = if is_remote { self.client.shared.habits.lock().tail(key) } else { None };
-            let Some(tail) = streak.and_then(|streak| streak.tail_of(key)).max(habit) else { continue };
-            let shared = key.len().saturating_sub(tail).max(index_of(key).len());
-            wanted.retain(|gap| index_of(&gap.start) != index_of(key));
-            wanted.extend(Span::new(key.clone(), Span::prefix(&key[..shared]).end).intersect(&route.descriptor.span));
+            let Some(gap) = self.wanted_gap(route, key, is_remote) else { continue };
+            wanted.retain(|other| index_of(&other.start) != index_of(key));
+            wanted.push(gap);
         }
         wanted
+    }
+
+    /// The gap to ask for with a read of `key`, in a range where the transaction tracks its misses.
+    pub(super) fn wanted_gap(&self, route: &Route, key: &[u8], is_remote: bool) -> Option<Span> {
+        let streak = self.gaps.streak(key, self.read_id).filter(|streak| streak.is_due(is_remote));
+        let habit = if is_remote { self.client.shared.habits.lock().tail(key) } else { None };
+        let tail = streak.and_then(|streak| streak.tail_of(key)).max(habit)?;
+        let shared = key.len().saturating_sub(tail).max(index_of(key).len());
+        Span::new(key, Span::prefix(&key[..shared]).end).intersect(&route.descriptor.span)
     }
 
     /// Notes the misses in a range's answer to reads of `keys` without locks, and takes the gaps that came with it.
@@ -193,12 +199,20 @@ impl Transaction {
             return;
         }
         let Some(is_remote) = self.tracks_misses(route) else { return };
-        for (key, _) in keys.zip(&rows.results).filter(|(key, result)| is_miss(result) && is_of_table(key)) {
+        for (key, _) in keys.zip(&rows.results).filter(|(_, result)| is_miss(result)) {
             let gap = rows.gaps.iter().position(|gap| gap.start == key).map(|at| rows.gaps.swap_remove(at));
-            if is_remote && gap.is_some() {
-                self.client.shared.habits.lock().got_gap(key);
-            }
-            self.gaps.streak_mut(key, self.read_id).missed(key, gap, is_remote);
+            self.note_miss(key, gap, is_remote);
         }
+    }
+
+    /// Notes that `key` is absent, in a range where the transaction tracks its misses.
+    pub(super) fn note_miss(&mut self, key: &[u8], gap: Option<Span>, is_remote: bool) {
+        if !is_of_table(key) {
+            return;
+        }
+        if is_remote && gap.is_some() {
+            self.client.shared.habits.lock().got_gap(key);
+        }
+        self.gaps.streak_mut(key, self.read_id).missed(key, gap, is_remote);
     }
 }

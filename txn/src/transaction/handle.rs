@@ -18,10 +18,11 @@ use super::request::{Lock, Rows};
 use super::speculation::Speculated;
 use crate::api::{Base, Holding, LockTerms, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
+use crate::inspect::Listed;
 use crate::jobs::Job;
 use crate::lock::{Grant, TakenLocks};
 use crate::oracle::{CommitIds, Reading};
-use crate::router::Wish;
+use crate::router::{Route, Wish};
 use crate::{Attempt, Columns, CommitToken, ReadSpan, StartId, TxnId};
 use parking_lot::Mutex;
 use quorate_storage::mutation::planted;
@@ -69,8 +70,10 @@ pub struct Transaction {
     pub(super) client: Client,
     pub(super) options: TxnOptions,
     pub(super) attempt: Attempt,
-    /// The first attempt, under which the gateway counts the transaction as open, and which its commit token names.
+    /// The first attempt, which its commit token names.
     pub(super) first: Attempt,
+    /// Its place among the gateway's open transactions.
+    pub(super) listed: Listed,
     pub(super) start: StartId,
     pub(super) read_id: TxnId,
     /// Set while the running statement has no S, and `read_id` is an older ID.
@@ -137,6 +140,10 @@ pub struct Transaction {
     pub(super) lock_requests: u32,
     /// How often the running scan has moved S and begun its page again.
     pub(super) rescans: u8,
+    /// The number of reads by key, which wraps around.
+    pub(super) gets: u32,
+    /// Whether the next read by key that can wait must let other tasks run.
+    pub(super) owes_yield: bool,
     /// The most keys in the next round of gets, judged by the sizes of the last one's values.
     pub(super) get_width: usize,
     /// The number of lock requests made before S was chosen (READ COMMITTED only).
@@ -165,11 +172,13 @@ impl Transaction {
         attempt: Attempt,
         start: StartId,
         reading: Reading,
+        drawn: Option<CommitIds>,
         watch: Option<Box<Watch>>,
     ) -> Transaction {
         Transaction {
             memory: Used::of(client.write_memory()),
             large_writes: client.version().has(Feature::LargeWrites),
+            listed: client.open().begins(attempt, options.isolation),
             client,
             options,
             attempt,
@@ -187,7 +196,7 @@ impl Transaction {
             catalog: Catalog::of(reading),
             newer_catalog: reading.catalog_id,
             changes_catalog: false,
-            drawn: None,
+            drawn,
             catalog_assumed: false,
             lock_timeout: None,
             protocol: CommitProtocol::Auto,
@@ -211,6 +220,8 @@ impl Transaction {
             progress: OnceLock::new(),
             lock_requests: 0,
             rescans: 0,
+            gets: 0,
+            owes_yield: false,
             get_width: usize::MAX,
             locks_at_read_id: 0,
             keeps_out: false,
@@ -279,7 +290,7 @@ impl Transaction {
 
     /// Records the session and statement that `quorate.locks` shows for this transaction.
     pub fn works_on(&mut self, job: Arc<Job>) {
-        self.client.open().works_on(self.first, job);
+        self.client.open().works_on(self.listed, job);
     }
 
     /// Continues as another attempt.
@@ -288,7 +299,7 @@ impl Transaction {
             invariant!(attempt.counter > self.attempt.counter, "an attempt is used again");
             self.end_laying();
             self.attempt = attempt;
-            self.client.open().goes_on(self.first, attempt, self.locker);
+            self.client.open().goes_on(self.listed, attempt, self.locker);
         }
     }
 
@@ -387,17 +398,9 @@ impl Transaction {
     /// Moves to a new S at READ COMMITTED. Earlier reads that must stay valid are checked against their own S. When
     /// there are too many, all are refreshed to the new S and merged into one bounded set.
     pub(super) async fn move_read_id(&mut self, to: TxnId) -> Result<()> {
-        invariant!(!self.has_postponed(), "S moves while a lock is postponed");
-        let before = std::mem::replace(&mut self.read_id, to);
-        self.locks_at_read_id = self.lock_requests;
-        if self.promised.is_empty() {
-            return Ok(());
-        }
-        let reads = std::mem::take(&mut self.promised);
-        let (spans, bytes) = self.promised_before.last().map_or((0, 0), |earlier| earlier.total);
-        let total = (spans + reads.len(), bytes + reads.bytes());
-        self.promised_before.push(Promised { since: before, reads, total });
-        if total.0 > MOST_SPANS || total.1 > MOST_BYTES {
+        let is_too_many = self.has_too_many_promised();
+        self.set_read_id(to);
+        if is_too_many {
             let (spans, at) = (self.promised_spans(), self.read_id);
             // The steps of a load share one S. Checking their reads could scan all its parents again and again.
             let earlier = spans.iter().filter(|read| read.since != Some(at)).cloned().collect();
@@ -410,6 +413,28 @@ impl Transaction {
             self.promised_before = vec![Promised { since: at, total: (all.len(), all.bytes()), reads: all }];
         }
         Ok(())
+    }
+
+    /// The part of [`Transaction::move_read_id`] that needs no waiting.
+    pub(super) fn set_read_id(&mut self, to: TxnId) {
+        invariant!(!self.has_postponed(), "S moves while a lock is postponed");
+        let since = std::mem::replace(&mut self.read_id, to);
+        self.locks_at_read_id = self.lock_requests;
+        if !self.promised.is_empty() {
+            let total = self.promised_total();
+            self.promised_before.push(Promised { since, reads: std::mem::take(&mut self.promised), total });
+        }
+    }
+
+    /// Whether the reads at S take those that must stay valid beyond their limits.
+    pub(super) fn has_too_many_promised(&self) -> bool {
+        let (spans, bytes) = self.promised_total();
+        !self.promised.is_empty() && (spans > MOST_SPANS || bytes > MOST_BYTES)
+    }
+
+    fn promised_total(&self) -> (usize, usize) {
+        let (spans, bytes) = self.promised_before.last().map_or((0, 0), |earlier| earlier.total);
+        (spans + self.promised.len(), bytes + self.promised.bytes())
     }
 
     /// Marks the transaction as changing the catalog: its commit ID becomes the oracle's catalog ID.
@@ -467,7 +492,16 @@ impl Transaction {
             self.note_taken(rows, lock, gets);
         }
         self.former_holder = self.former_holder.max(rows.after);
-        let Some((route, grant)) = &rows.grant else { return Ok(()) };
+        rows.grant.as_ref().map_or(Ok(()), |(route, grant)| self.note_grant(route, *grant))
+    }
+
+    /// The grant of the transaction's locks in a range, if it has got any.
+    pub(super) fn grant_in(&self, route: &Route) -> Option<Grant> {
+        self.locked.get(&route.descriptor.id)?.grant
+    }
+
+    /// The part of [`Transaction::granted`] that records the grant.
+    pub(super) fn note_grant(&mut self, route: &Route, grant: Grant) -> Result<()> {
         let Some(locked) = self.locked.get_mut(&route.descriptor.id) else { return Ok(()) };
         // An outdated route may have added keys that were split off before this grant. Their range does not know it.
         if locked.grant.is_none()
@@ -476,7 +510,7 @@ impl Transaction {
         {
             locked.span = span;
         }
-        if locked.grant.get_or_insert(*grant) == grant { Ok(()) } else { Err(Error::Retry(RetryReason::LocksLost)) }
+        if *locked.grant.get_or_insert(grant) == grant { Ok(()) } else { Err(Error::Retry(RetryReason::LocksLost)) }
     }
 
     /// Undoes the writes since `mark`, and drops the reads that had to stay valid for them. Locks and the read set
@@ -502,8 +536,12 @@ impl Transaction {
     /// # Errors
     /// [`Error::Retry`] if a catalog definition that earlier writes rely on has changed;
     /// [`Error::Unavailable`] when the oracle cannot be reached.
-    #[crate::boxed]
     pub async fn restart_statement(&mut self) -> Result<()> {
+        if self.restart_statement_now() { Ok(()) } else { self.restart_statement_waiting().await }
+    }
+
+    #[crate::boxed]
+    async fn restart_statement_waiting(&mut self) -> Result<()> {
         self.check_open()?;
         if self.options.isolation == Isolation::ReadCommitted || self.is_deferred() {
             let reading = self.client.oracle().read_id().await?;

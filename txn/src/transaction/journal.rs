@@ -120,6 +120,13 @@ impl Journal {
         writes.push(key, value);
     }
 
+    /// Replaces the base of `key`; false if that is not written.
+    pub fn set_base(&mut self, key: &[u8], base: Base) -> bool {
+        let Some(slot) = self.slot(key) else { return false };
+        self.slots[slot as usize].base = base;
+        true
+    }
+
     /// Undoes all but the first `kept` writes.
     pub fn truncate(&mut self, kept: usize) {
         for Link { slot, replaced } in self.links.drain(kept.min(self.links.len())..).rev() {
@@ -153,9 +160,8 @@ impl Journal {
         let mut older = order.len();
         if older < self.slots.len() {
             let order = Arc::make_mut(order);
-            order.extend(older as u32..self.slots.len() as u32);
-            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
-            order[older..].sort_by_key(|slot| self.key(*slot));
+            let places = self.writes.order_of(self.slots[older..].iter().map(|slot| slot.newest as usize));
+            order.extend(places.map(|place| self.links[place].slot));
             let new = if older == 0 { Vec::new() } else { order[older..].to_vec() };
             for (smaller, slot) in new.into_iter().enumerate().rev() {
                 let at = self.place_in(&order[..older], self.key(slot));

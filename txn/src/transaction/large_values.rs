@@ -147,6 +147,11 @@ impl Transaction {
         self.attach_to_rows(keys, rows, columns, Values::Part).await
     }
 
+    /// Whether a read of these columns needs large values that are not attached to `row`.
+    pub(super) fn lacks_values(&self, row: &Bytes, columns: &Columns) -> bool {
+        is_wide(row) && lacking(row, &self.large_reads.filter(columns)).next().is_some()
+    }
+
     #[crate::boxed]
     pub(super) async fn attach_to_row(&mut self, key: &[u8], row: &mut Bytes, columns: &Columns) -> Result<()> {
         self.attach(vec![(key, row)], columns).await

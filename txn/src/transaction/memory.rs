@@ -13,8 +13,10 @@ use super::handle::Transaction;
 use super::reads::MOST_SPANS;
 use super::spilled::Resident;
 use crate::error::{Error, Result};
+use ahash::AHasher;
 use quorate_storage::Feature;
-use std::collections::BTreeSet;
+use std::collections::HashSet;
+use std::hash::BuildHasherDefault;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -88,7 +90,7 @@ pub(super) struct Used {
     /// Whether the keys have outgrown the account, and no longer count.
     reserves_spans: bool,
     /// Checksums of the locked keys, so that a row counts once however often it is locked.
-    locked: BTreeSet<u32>,
+    locked: HashSet<u32, BuildHasherDefault<AHasher>>,
     /// The checksums of `locked`, ordered by the request that first locked each key, with the lengths of the keys.
     lock_order: Vec<(u32, u32, u32)>,
     /// The sum of these lengths.
@@ -107,7 +109,7 @@ impl Used {
             intents: [0; 2],
             reserves_spans: false,
             locked_bytes: 0,
-            locked: BTreeSet::new(),
+            locked: HashSet::default(),
             lock_order: Vec::new(),
             broke: None,
         }
@@ -241,13 +243,14 @@ impl Transaction {
     /// # Errors
     /// [`Error::OutOfMemory`], [`Error::DiskFull`]: the transaction is still open, and goes on once enough is undone.
     pub async fn make_room(&mut self) -> Result<()> {
-        if self.memory.buffered > MOST_BUFFERED
+        if self.needs_room() { Box::pin(self.give_way()).await } else { Ok(()) }
+    }
+
+    /// Whether [`Transaction::make_room`] has work to do. A caller that does not want to wait asks this first.
+    pub fn needs_room(&self) -> bool {
+        self.memory.buffered > MOST_BUFFERED
             || self.memory.sorted.blocks > 0 && self.has_due_runs()
             || self.memory.broke.is_some()
-        {
-            return Box::pin(self.give_way()).await;
-        }
-        Ok(())
     }
 
     /// Leaves as much memory as it can to other transactions, if it has outgrown memory. Lookups of its writes become slower.
@@ -336,7 +339,10 @@ impl Transaction {
 
 impl Drop for Used {
     fn drop(&mut self) {
-        self.memory.used.fetch_sub(self.total(), Ordering::Relaxed);
+        // Readers leave the counter alone, which all cores share.
+        if self.total() > 0 {
+            self.memory.used.fetch_sub(self.total(), Ordering::Relaxed);
+        }
         if self.sorted.blocks + self.sorted.filter > 0 {
             self.set_sorted(Resident::default());
         }

@@ -21,6 +21,8 @@
 //! S may travel with the first request (`deferred`). Far from a leader, the own replica answers reads (`nearby`),
 //! and a lone call leaves its locks to the commit (`postponed`). On a local network it answers for hardly written ranges (`copies`).
 //!
+//! A begin, a read or the end of a reader that needs no waiting is a plain call, and makes no future (`plain`).
+//!
 //! A statement reads the state in which it began (`statement`).
 //!
 //! A long scan may be filtered and aggregated by the leaseholders (`reduce`). Many short ones share their requests (`scan_many`).
@@ -68,6 +70,7 @@ mod observer;
 mod options;
 mod overlay;
 mod path;
+mod plain;
 mod postponed;
 mod progress;
 mod read;

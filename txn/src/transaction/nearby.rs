@@ -74,8 +74,7 @@ impl Client {
             Some(reading) => (reading, None),
             None => self.first_ids(options.first).await?,
         };
-        let mut txn = self.begin_reading(options, reading, watch);
-        txn.drawn = drawn;
+        let mut txn = self.begin_drawn(options, reading, drawn, watch);
         txn.expect_many_reads();
         Ok(txn)
     }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// Receives a report of every transaction of a node.
 pub trait Observer: Send + Sync {
     /// Called before a transaction asks for its S. Returns its position in the observer's real-time order, which comes
-    /// back in [`Observed::began`].
+    /// back in [`Observed::began`]. A begin that has to wait for the oracle calls it twice, and uses the second position.
     fn begins(&self) -> u64;
 
     /// Called when a transaction has ended.
@@ -68,7 +68,8 @@ pub enum End {
 
 /// The observations of a transaction so far.
 pub(super) struct Watch {
-    observer: Arc<dyn Observer>,
+    /// `None` once the record is discarded.
+    observer: Option<Arc<dyn Observer>>,
     pub(super) seen: Observed,
 }
 
@@ -89,7 +90,12 @@ impl Watch {
             writes: Vec::new(),
             end: End::Aborted,
         };
-        Box::new(Watch { observer, seen })
+        Box::new(Watch { observer: Some(observer), seen })
+    }
+
+    /// Reports nothing, since no transaction has begun.
+    pub(super) fn discard(&mut self) {
+        self.observer = None;
     }
 
     pub(super) fn read(&mut self, read_id: TxnId, span: Span, pairs: Vec<(Vec<u8>, Bytes)>, columns: Columns) {
@@ -114,12 +120,13 @@ impl Watch {
 
 impl Drop for Watch {
     fn drop(&mut self) {
+        let Some(observer) = &self.observer else { return };
         let seen = Observed {
             attempts: std::mem::take(&mut self.seen.attempts),
             reads: std::mem::take(&mut self.seen.reads),
             writes: std::mem::take(&mut self.seen.writes),
             ..self.seen.clone()
         };
-        self.observer.ended(seen);
+        observer.ended(seen);
     }
 }

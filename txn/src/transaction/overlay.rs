@@ -121,6 +121,11 @@ impl Overlay {
         self.journal.write(key, value, base);
     }
 
+    /// Replaces the base of a written key. Returns false if the key is not written, or if blocks may hold its first write.
+    pub fn set_base(&mut self, key: &[u8], base: Base) -> bool {
+        self.spilled.is_empty() && self.journal.set_base(key, base)
+    }
+
     /// The journal's length: a mark.
     pub fn mark(&self) -> u64 {
         self.spilled.end() + self.journal.len() as u64

@@ -27,9 +27,12 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
-    #[crate::boxed]
     pub async fn get_columns(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
-        let mut value = self.get_stored(key, lock, columns).await?;
+        let found = if self.owes_yield { None } else { self.get_stored_now(key, lock, columns)? };
+        let mut value = match found {
+            Some(value) => value,
+            None => self.get_stored(key, lock, columns).await?,
+        };
         if let Some(row) = &mut value
             && is_wide(row)
         {
@@ -38,7 +41,12 @@ impl Transaction {
         Ok(value)
     }
 
+    /// The waiting way of a read by key.
+    #[crate::boxed]
     async fn get_stored(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
+        if std::mem::take(&mut self.owes_yield) {
+            tokio::task::yield_now().await;
+        }
         self.check_open()?;
         check_key(key)?;
         self.make_room().await?;

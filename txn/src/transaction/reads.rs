@@ -10,7 +10,7 @@
 //!   joined                       [m2 .. m9]       w5   the narrowest gaps first: m3 is a conflict now, other tables are not
 //! ```
 //! Invariant: every key and span that was added is covered by the spans given out, with at least the columns it came with, or it is
-//! written and [`ReadSet::was_read`] holds for it.
+//! written and [`ReadSet::was_read`] holds for it, or the commit has given its write a base that checks it.
 
 use super::batch::{WriteBatch, common_prefix};
 use crate::columns::{Columns, ReadSpan};
@@ -30,6 +30,8 @@ const MOST_OVERWRITTEN: usize = 256;
 const SPAN_OVERHEAD: usize = 34;
 /// Maximum number of distinct sets of columns. Each filter and each extent of a constraint is one.
 const MOST_COLUMNS: usize = 1_024;
+/// The points that the set makes room for with its second one, so that it seldom grows in a typical transaction.
+const FIRST_POINTS: usize = 16;
 /// The index that stands for all columns; the indexes of the sets in [`ReadSet::columns`] follow.
 const ALL: usize = 0;
 
@@ -39,11 +41,11 @@ pub(super) type Key = SmallVec<[u8; 32]>;
 /// The spans read by a transaction.
 #[derive(Clone, Debug, Default)]
 pub struct ReadSet {
-    /// Each key with the index of its set of columns.
-    points: Vec<(Key, usize)>,
+    /// Each key with the index of its set of columns. A transaction that reads one row allocates nothing for it.
+    points: SmallVec<[(Key, usize); 1]>,
     spans: Vec<(Span, usize)>,
     columns: SmallVec<[Columns; 2]>,
-    /// The encoded size of all spans; a span that was read twice counts twice.
+    /// The encoded size of all spans, or more: a span that was read twice counts twice.
     bytes: usize,
     /// The points from this index on belong to the latest read.
     latest: usize,
@@ -75,6 +77,9 @@ impl ReadSet {
     pub fn add_point(&mut self, key: &[u8], columns: &Columns) {
         let place = self.place(columns);
         self.bytes += size(key, key, self.columns_at(place));
+        if self.points.len() == 1 {
+            self.points.reserve(FIRST_POINTS - 1);
+        }
         self.points.push((Key::from_slice(key), place));
     }
 
@@ -121,7 +126,8 @@ impl ReadSet {
     }
 
     fn set_aside(&mut self, from: usize, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
-        let mut written: Vec<_> = self.points.extract_if(from.., |(key, _)| is_written(key)).collect();
+        let (mut written, kept): (Vec<_>, Vec<_>) = self.points.drain(from..).partition(|(key, _)| is_written(key));
+        self.points.extend(kept);
         if !written.is_empty() {
             self.bytes -= written.iter().map(|(key, place)| size(key, key, self.columns_at(*place))).sum::<usize>();
             #[expect(clippy::disallowed_methods, reason = "a hot sort")]
@@ -165,6 +171,12 @@ impl ReadSet {
 
     fn columns_at(&self, place: usize) -> &Columns {
         place.checked_sub(1).map_or(&None, |at| &self.columns[at])
+    }
+
+    /// Drops the points for which `is_guarded` holds, because the base of a write checks them from now on. No undo may follow.
+    pub fn drop_guarded(&mut self, mut is_guarded: impl FnMut(&[u8]) -> bool) {
+        self.points.retain(|(key, _)| !is_guarded(key));
+        self.latest = self.points.len();
     }
 
     /// Sorts the points, for [`ReadSet::was_read`].

@@ -28,23 +28,41 @@ impl Transaction {
         (mode, wait): (LockMode, LockWait),
         mut gets: impl Iterator<Item = &'k [u8]>,
     ) {
-        let Some(attempt) = self.locker.filter(|_| rows.grant.is_some()) else { return };
-        if !self.client.is_networked() || !self.client.version().has(Feature::ReclaimedLocks) {
-            return self.taken.give_up();
+        if rows.grant.is_none() || !self.lists_locks() || self.terms.keep == KeepLocks::Nothing {
+            return;
         }
-        self.taken.granted_to(Owner { attempt, start: self.start });
-        let (terms, order) = (self.lock_terms(), self.lock_requests);
-        let lock = LockSpec { mode, terms: LockTerms { keep: KeepLocks::All, ..terms } };
-        for result in rows.results.iter().filter(|_| terms.keep != KeepLocks::Nothing) {
+        let (lock, order) = (self.listed_lock(mode), self.lock_requests);
+        for result in &rows.results {
             match result {
                 ReadResult::Pairs { pairs, .. } => pairs.iter().for_each(|(key, _)| self.taken.note(key, lock, order)),
                 ReadResult::Value(value) => match gets.next() {
-                    Some(key) if is_kept(key, value.is_some(), terms.keep, wait) => self.taken.note(key, lock, order),
-                    Some(_) => {}
+                    Some(key) => self.note_taken_key(key, value.is_some(), (mode, wait)),
                     None => self.taken.give_up(),
                 },
             }
         }
+    }
+
+    /// Notes that a range has granted locks. Returns whether they are to be listed, and otherwise gives the list up.
+    pub(super) fn lists_locks(&mut self) -> bool {
+        let Some(attempt) = self.locker else { return false };
+        if !self.client.is_networked() || !self.client.version().has(Feature::ReclaimedLocks) {
+            self.taken.give_up();
+            return false;
+        }
+        self.taken.granted_to(Owner { attempt, start: self.start });
+        true
+    }
+
+    /// Lists the lock of a key that was asked for, if the request has kept it.
+    pub(super) fn note_taken_key(&mut self, key: &[u8], exists: bool, (mode, wait): (LockMode, LockWait)) {
+        if is_kept(key, exists, self.terms.keep, wait) {
+            self.taken.note(key, self.listed_lock(mode), self.lock_requests);
+        }
+    }
+
+    fn listed_lock(&self, mode: LockMode) -> LockSpec {
+        LockSpec { mode, terms: LockTerms { keep: KeepLocks::All, ..self.lock_terms() } }
     }
 
     /// The transaction as the claimant in a check of its locks at this commit ID, or at 0 if it has none.

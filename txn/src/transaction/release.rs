@@ -82,7 +82,7 @@ pub(super) async fn unlock(router: &Router, mut span: Span, make: impl Fn() -> R
 impl Drop for Transaction {
     fn drop(&mut self) {
         let attempt = self.no_longer_locking();
-        self.client.open().ended(self.first);
+        self.client.open().ended(self.listed);
         self.note_seen();
         if self.finished || self.locked.is_empty() || tokio::runtime::Handle::try_current().is_err() {
             return;

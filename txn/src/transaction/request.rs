@@ -71,6 +71,11 @@ impl Transaction {
         if self.is_deferred() {
             return Err(Error::Stopped("a read was sent before its S was chosen".to_owned()));
         }
+        if lock.is_none()
+            && let Some(rows) = self.read_now(route, make)
+        {
+            return Ok(Some(rows));
+        }
         if self.wish.is_some()
             && lock.is_none()
             && let Some(rows) = self.read_nearby(route, make(), &mut waited).await?
@@ -95,9 +100,8 @@ impl Transaction {
         let meta = self.meta();
         match lock {
             Some(lock) if self.keeps_track() => {
-                let held = self.locked.get(&route.descriptor.id).and_then(|locked| locked.grant);
-                let (terms, order) = (self.lock_terms(), self.lock_requests);
-                if terms != LockTerms::ORDINARY && self.has_lock_rules() {
+                let (terms, order, held) = (self.sent_terms(), self.lock_requests, self.grant_in(route));
+                if terms != LockTerms::ORDINARY {
                     Request::LockWith { meta, reads, lock, terms, order, held }
                 } else {
                     Request::Lock { meta, reads, lock, speculative, order, held }
@@ -116,6 +120,17 @@ impl Transaction {
         if self.has_firm_locks() { LockTerms { class: LockClass::Firm, ..self.terms } } else { self.terms }
     }
 
+    /// Like [`Transaction::lock_terms`], but the ordinary ones unless all nodes know others.
+    pub(super) fn sent_terms(&self) -> LockTerms {
+        if self.has_lock_rules() { self.lock_terms() } else { LockTerms::ORDINARY }
+    }
+
+    /// Counts a request that reads or locks: for the transaction, and for the placement of its range.
+    pub(super) fn count_read(&self, route: &Route) {
+        self.count_request(route.descriptor.id);
+        self.note_use(route, false);
+    }
+
     /// Counts a request, and waits for its answer within the rest of the lock time-out. The deadlock detector sees the wait of one that `locks`.
     pub(super) async fn awaiting<F: Future>(
         &self,
@@ -124,8 +139,7 @@ impl Transaction {
         waited: Duration,
         answer: Pin<&mut F>,
     ) -> Result<F::Output> {
-        self.count_request(route.descriptor.id);
-        self.note_use(route, false);
+        self.count_read(route);
         let _timer = if locks { self.lock_timer() } else { None };
         let _waiting = if locks { self.link(Owner { attempt: self.attempt, start: self.start }) } else { None };
         let answer = waiting(answer, move || if locks { Wait::Lock } else { Wait::Work });

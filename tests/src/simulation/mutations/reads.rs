@@ -109,6 +109,16 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("a_gap_ends_at_a_write_that_may_commit_below_it"),
     },
     Mutation {
+        name: "plain-lock-overtaken",
+        what: "a lock that needs no waiting returns a version above S as the row at S",
+        finder: Finder::Test("a_plain_lock_on_a_newer_version_is_noticed"),
+    },
+    Mutation {
+        name: "block-unnoted",
+        what: "the keys of a commit that were latched as one block count as unchanged in later refreshes",
+        finder: Finder::Test("a_block_that_is_not_noted_is_noticed"),
+    },
+    Mutation {
         name: "copy-unpromised",
         what: "a replica is read under a promise below S",
         finder: Finder::Test("a_copy_shows_a_price_that_was_acknowledged"),

@@ -21,7 +21,7 @@ use crate::bulletin::Post;
 use crate::detached::Stage;
 use crate::error::{Error, Result, RetryReason};
 use crate::history::holds::PREPARED;
-use crate::inspect::Open;
+use crate::inspect::{Listed, Open};
 use crate::lock::Owner;
 use crate::transaction::Transaction;
 use bincode::{Decode, Encode};
@@ -121,12 +121,12 @@ impl Gates {
     fn enter(
         &self,
         marks: &Marks,
-        first: Attempt,
+        listed: Listed,
         gates: &[Gate],
         own: &[Gate],
         plan: Option<Plan<'_>>,
     ) -> Option<Stop> {
-        self.open.passes(first, |passed| {
+        self.open.passes(listed, |passed| {
             if !marks.marked.is_empty() {
                 let all = gates.iter().flat_map(|gate| gate.and_lower());
                 let mut new = all.filter(|gate| !gate.is_among(passed) && !own.contains(gate));
@@ -168,7 +168,7 @@ impl Transaction {
     pub fn passes_at_once(&self, gates: &[Gate]) -> bool {
         let marks = self.gates().marks.lock();
         (marks.complete || !self.client.version().has(Feature::NamedLocks))
-            && self.gates().enter(&marks, self.first, gates, &[], self.plan(self.catalog.id, &[])).is_none()
+            && self.gates().enter(&marks, self.listed, gates, &[], self.plan(self.catalog.id, &[])).is_none()
     }
 
     /// Passes the gates once they are open. Returns whether one was marked, in which case S may predate changes made
@@ -184,7 +184,7 @@ impl Transaction {
         let (mut holds_in, mut changing) = (self.catalog.id, Vec::new());
         loop {
             let plan = self.plan(holds_in, &changing);
-            let stopped = self.gates().enter(&self.gates().marks.lock(), self.first, gates, &own, plan);
+            let stopped = self.gates().enter(&self.gates().marks.lock(), self.listed, gates, &own, plan);
             if let Some(turn) = turn.take() {
                 turn.release().await;
             }
@@ -221,7 +221,7 @@ impl Transaction {
 
     /// The gates that the transaction has passed.
     pub fn passed_gates(&self) -> Vec<Gate> {
-        self.gates().open.passes(self.first, |passed| Some(passed.to_vec())).unwrap_or_default()
+        self.gates().open.passes(self.listed, |passed| Some(passed.to_vec())).unwrap_or_default()
     }
 
     /// Waits until no other session holds a name.

@@ -15,6 +15,7 @@ mod lock_order;
 mod merges;
 mod oracle;
 mod past;
+mod plain;
 mod planted;
 mod ranges;
 mod reclaim;

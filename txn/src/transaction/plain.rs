@@ -1,0 +1,194 @@
+//! Plain calls: the steps of a transaction that need no waiting, and so make no future.
+//!
+//! ```text
+//!   begin_now               S from the oracle of this node, if that is its only voter
+//!   restart_statement_now   likewise, for the next statement at READ COMMITTED
+//!   get_now                 own writes ─► gaps and known rows ─► the leaseholder on this node (`participant/plain.rs`)
+//!   commit_now              nothing is written or locked
+//! ```
+//! Each may decline, and the caller then awaits the async call. That one tries the plain way too, and boxes a future only to wait.
+//! The plain way serves the common case alone: conflicts, refusals and the moves of S after a lock are left to the waiting way.
+//!
+//! Invariant: a call that declines has done nothing that the waiting call would not do as well.
+
+use super::client::Client;
+use super::handle::Transaction;
+use super::options::{Committed, First, Isolation, TxnOptions};
+use super::read::check_key;
+use super::request::{Lock, Rows};
+use crate::Columns;
+use crate::api::{LockMode, LockWait, RangeRequest, Read};
+use crate::error::Result;
+use crate::lock::LockSpec;
+use crate::participant::{LockRequest, Participant};
+use crate::router::Route;
+use crate::trace::{CommitPath, CommitTrace};
+use bytes::Bytes;
+
+/// One read by key in so many declines, and then lets other tasks run. A loop of plain reads would never do so otherwise.
+pub(super) const TURN_READS: u32 = 1_024;
+
+impl Client {
+    /// [`Client::begin`] as a plain call; `None` if the oracle must be waited for.
+    pub fn begin_now(&self, options: TxnOptions) -> Option<Transaction> {
+        let mut watch = self.watch(options, false);
+        let ids = match options.first {
+            First::Read | First::Write => self.oracle().read_id_now().map(|reading| (reading, None)),
+            First::OnlyWrite => self.oracle().read_and_commit_id_now().map(|(reading, ids)| (reading, Some(ids))),
+        };
+        let Some((reading, drawn)) = ids else {
+            if let Some(watch) = &mut watch {
+                watch.discard();
+            }
+            return None;
+        };
+        Some(self.begin_drawn(options, reading, drawn, watch))
+    }
+}
+
+impl Transaction {
+    /// [`Transaction::restart_statement`] as a plain call; `false` if it must wait.
+    pub fn restart_statement_now(&mut self) -> bool {
+        if self.finished || self.is_deferred() {
+            return false;
+        }
+        if self.options.isolation != Isolation::ReadCommitted {
+            return true;
+        }
+        if self.has_too_many_promised() {
+            return false;
+        }
+        let Some(reading) = self.client.oracle().read_id_now() else { return false };
+        if reading.catalog_id > self.catalog.id {
+            return false;
+        }
+        self.end_statement();
+        self.adopt_catalog(reading);
+        self.set_read_id(reading.read_id);
+        true
+    }
+
+    /// [`Transaction::get_columns`] as a plain call. The outer `None` says that the read must wait; the inner one, that the key is
+    /// absent. The value shares the engine's bytes.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    pub fn get_now(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Option<Bytes>>> {
+        let found = self.get_stored_now(key, lock, columns)?;
+        Ok(found.filter(|value| value.as_ref().is_none_or(|row| !self.lacks_values(row, columns))))
+    }
+
+    /// Like [`Transaction::get_now`], but attaches no large values.
+    pub(super) fn get_stored_now(
+        &mut self,
+        key: &[u8],
+        lock: Lock,
+        columns: &Columns,
+    ) -> Result<Option<Option<Bytes>>> {
+        self.check_open()?;
+        check_key(key)?;
+        if self.ends_turn() || self.needs_room() {
+            return Ok(None);
+        }
+        self.bound_reads();
+        if let Some(value) = self.overlay.get_before(key, self.sees)? {
+            return Ok((!self.needs_upgrade(lock)).then_some(value));
+        }
+        if lock.is_some() && self.postponed.is_some() {
+            return Ok(None);
+        }
+        let found = match self.known(key, lock) {
+            None => self.get_from_own_node(key, lock)?,
+            known => known,
+        };
+        if let Some(value) = &found {
+            self.note_point(key, value.as_ref(), lock, columns);
+        }
+        Ok(found)
+    }
+
+    /// Counts a read by key, and returns whether it is the last before other tasks run.
+    fn ends_turn(&mut self) -> bool {
+        self.gets = self.gets.wrapping_add(1);
+        let is_last = self.gets.is_multiple_of(TURN_READS);
+        self.owes_yield |= is_last;
+        is_last
+    }
+
+    /// Asks the leaseholder of `key`, if that is on this node. It counts as a request once it is answered.
+    fn get_from_own_node(&mut self, key: &[u8], lock: Lock) -> Result<Option<Option<Bytes>>> {
+        let router = self.client.router();
+        let Some(route) = router.cached(key).filter(|_| !self.is_deferred()) else { return Ok(None) };
+        let Some(leader) = router.participants.get(route.descriptor.id) else { return Ok(None) };
+        let found = match lock {
+            None => self.get_unlocked(&route, &leader, key),
+            Some(lock) => self.get_locked(&route, &leader, key, lock)?,
+        };
+        if let Some(value) = &found {
+            self.count_read(&route);
+            self.keep(key, value.as_ref(), lock);
+        }
+        Ok(found)
+    }
+
+    fn get_unlocked(&mut self, route: &Route, leader: &Participant, key: &[u8]) -> Option<Option<Bytes>> {
+        let tracked = self.tracks_misses(route);
+        // The request that brings a gap saves many reads.
+        if tracked.is_some_and(|is_remote| self.wanted_gap(route, key, is_remote).is_some()) {
+            return None;
+        }
+        let value = leader.get_now(route.descriptor.generation, &self.meta(), key)?;
+        if let (None, Some(is_remote)) = (&value, tracked) {
+            self.note_miss(key, None, is_remote);
+        }
+        Some(value)
+    }
+
+    fn get_locked(
+        &mut self,
+        route: &Route,
+        leader: &Participant,
+        key: &[u8],
+        (mode, wait): (LockMode, LockWait),
+    ) -> Result<Option<Option<Bytes>>> {
+        if !self.keeps_track() {
+            return Ok(None);
+        }
+        // This may begin another attempt, so it comes before `meta`.
+        self.note_key_lock(route.descriptor.id, key, Some((mode, wait)));
+        let lock = LockSpec { mode, terms: self.sent_terms() };
+        let mut request = LockRequest::new(self.meta(), lock, self.lock_requests, self.grant_in(route));
+        let Some(value) = leader.lock_now(route.descriptor.generation, &mut request, key) else { return Ok(None) };
+        if let Some(grant) = request.grant {
+            if self.lists_locks() {
+                self.note_taken_key(key, value.is_some(), (mode, wait));
+            }
+            self.note_grant(route, grant)?;
+        }
+        Ok(Some(value))
+    }
+
+    /// Answers reads without locks by a plain call, if the leaseholder is on this node and need not wait.
+    pub(super) fn read_now(&self, route: &Route, make: &dyn Fn() -> Vec<Read>) -> Option<Rows> {
+        let (range, generation) = (route.descriptor.id, route.descriptor.generation);
+        let leader = self.client.router().participants.get(range)?;
+        let request = self.request_of(route, make(), None, false);
+        let results = leader.read_now(&RangeRequest { range, generation, request })?;
+        self.count_read(route);
+        Some(Rows::unlocked(results))
+    }
+
+    /// [`Transaction::commit`] as a plain call, for a transaction that has only read; `None` if it must wait.
+    pub fn commit_now(&mut self) -> Option<Committed> {
+        let has_changes = self.has_writes() || self.has_pieces();
+        let has_locks = self.locker.is_some() || self.postponed.is_some() || self.owes_locks;
+        let has_checks = self.speculated.is_some() || self.catalog_assumed;
+        if self.finished || has_changes || has_locks || has_checks || !self.named.holdings().is_empty() {
+            return None;
+        }
+        let path = CommitPath::ReadOnly;
+        self.conclude(&Ok((None, path)));
+        self.client.committed(path);
+        Some(Committed { commit_id: None, path, trace: CommitTrace::default() })
+    }
+}
