@@ -1,6 +1,9 @@
 //! Looks up many ascending keys: by one scan while they lie close together, one by one where they do not.
+//!
+//! A key that is cached takes about 260 instructions, a step of a scan 500, and a lookup in a table 10,000. If each key lies in a
+//! block of its own, a scan saves nothing, and loads a block of every level, where a lookup asks their filters.
 
-use super::{EngineView, Pair, Pairs};
+use super::{Engine, EngineView, Pair, Pairs};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use std::cmp::Ordering;
@@ -10,9 +13,17 @@ const LOOKUP_STEPS: usize = 8;
 /// Maximum steps that a scan may save up to cross a gap between two keys.
 const MOST_CREDIT: usize = 64;
 
+/// The state that is read.
+#[derive(Clone, Copy)]
+enum State<'a> {
+    View(&'a dyn EngineView),
+    /// The newest state of Data, and the least ID of the tombstones that are needed.
+    Live(&'a dyn Engine, u64),
+}
+
 /// Looks up ascending keys of a span.
 pub struct SortedLookup<'a> {
-    view: &'a dyn EngineView,
+    state: State<'a>,
     keyspace: Keyspace,
     span: Span,
     /// The open scan, and its current pair.
@@ -26,8 +37,19 @@ pub struct SortedLookup<'a> {
 }
 
 impl<'a> SortedLookup<'a> {
+    /// The keys that a [live](SortedLookup::live) lookup reads one by one before its first scan. Only those enter the cache, so a
+    /// query that is repeated finds more of its keys there each time.
+    pub const FIRST_SINGLES: usize = 16;
+
     pub fn new(view: &'a dyn EngineView, keyspace: Keyspace, span: Span) -> Self {
-        SortedLookup { view, keyspace, span, scan: None, credit: 0, singles: 0, penalty: 0 }
+        SortedLookup { state: State::View(view), keyspace, span, scan: None, credit: 0, singles: 0, penalty: 0 }
+    }
+
+    /// A lookup in Data that asks the engine's cache first. Each value is as of some moment since this call, so a reader that has
+    /// waited for a write needs a new lookup. Tombstones may be left out, as by [`Engine::scan_live`].
+    pub fn live(engine: &'a dyn Engine, span: Span, needed_from: u64) -> Self {
+        let (state, singles) = (State::Live(engine, needed_from), Self::FIRST_SINGLES);
+        SortedLookup { state, keyspace: Keyspace::Data, span, scan: None, credit: 0, singles, penalty: singles }
     }
 
     /// The value of a key in the span, which must be greater than the previous key.
@@ -35,15 +57,26 @@ impl<'a> SortedLookup<'a> {
     /// # Errors
     /// The engine cannot be read.
     pub fn get(&mut self, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        if let State::Live(engine, _) = self.state
+            && let Some(value) = engine.cached(key)
+        {
+            return Ok(value);
+        }
         if self.singles > 0 {
             self.singles -= 1;
-            return self.view.get(self.keyspace, key);
+            return match self.state {
+                State::View(view) => view.get(self.keyspace, key),
+                State::Live(engine, _) => engine.get(self.keyspace, key),
+            };
         }
         let (pairs, next) = match &mut self.scan {
             Some(scan) => scan,
             none => {
                 self.span.start = key.to_vec();
-                let mut pairs = self.view.scan(self.keyspace, &self.span);
+                let mut pairs = match self.state {
+                    State::View(view) => view.scan(self.keyspace, &self.span),
+                    State::Live(engine, needed_from) => engine.scan_live(&self.span, false, needed_from),
+                };
                 let next = pairs.next().transpose()?;
                 none.insert((pairs, next))
             }

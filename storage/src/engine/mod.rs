@@ -134,6 +134,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// The value of `key`, if present.
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error>;
 
+    /// The value of a key of [`Keyspace::Data`], or that it is absent, if the engine knows that without a search.
+    fn cached(&self, _key: &[u8]) -> Option<Option<Bytes>> {
+        None
+    }
+
     /// The pairs of `span`, ascending, as of now.
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a>;
 

@@ -33,7 +33,7 @@ mod write;
 
 pub use changes::ChangePage;
 pub use collect::{Garbage, Sweep};
-pub use read::{Limits, Looked, Scanned, Versions, newest};
+pub use read::{Gets, Limits, Looked, Scanned, Versions, newest};
 pub use unresolved::Unresolved;
 pub use version::{Version, decode_history, decode_newest, encode_newest, history_id, is_version, newest_id, push_row};
 pub use walk::Walk;

@@ -6,7 +6,7 @@ use super::version::{self, Version};
 use crate::TxnId;
 use bytes::Bytes;
 use either::Either;
-use quorate_storage::engine::{EngineView, Pair, Pairs, SpanCursor};
+use quorate_storage::engine::{EngineView, Pair, Pairs, SortedLookup, SpanCursor};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Engine, Error, Keyspace, Span, keys};
 use std::cell::Cell;
@@ -32,6 +32,14 @@ pub struct Versions<'a> {
     unresolved: Option<&'a Unresolved>,
     /// Scans visit the tombstones above this ID, whatever their own.
     deletions_after: TxnId,
+}
+
+/// Reads the keys of one admitted request, in its order.
+pub struct Gets<'a> {
+    versions: Versions<'a>,
+    at: TxnId,
+    /// Set if the keys are many and ascend.
+    lookup: Option<Box<SortedLookup<'a>>>,
 }
 
 /// The newest version of a key.
@@ -103,6 +111,16 @@ impl<'a> Versions<'a> {
     pub fn read_at(&self, key: &[u8], at: TxnId) -> Result<Option<Bytes>, Error> {
         let Some(top) = self.top(key)? else { return Ok(None) };
         Ok(self.as_of(key, top, at)?.and_then(|version| version.value))
+    }
+
+    /// A reader of `keys` at `at`. It must not be kept over a wait: its cursor would miss the write that was waited for.
+    pub fn gets<'k>(self, keys: impl Iterator<Item = &'k [u8]> + Clone, at: TxnId) -> Gets<'a> {
+        let is_many = keys.clone().nth(SortedLookup::FIRST_SINGLES).is_some();
+        let ascend = is_many && keys.clone().is_sorted_by(|key, next| key < next);
+        let bounds = if ascend { keys.clone().next().zip(keys.last()) } else { None };
+        let span = bounds.map(|(first, last)| Span::new(first, Span::point(last).end));
+        let lookup = span.map(|span| Box::new(SortedLookup::live(self.engine, span, self.needed_from(at))));
+        Gets { versions: self, at, lookup }
     }
 
     /// The pairs of `span` as of `at`, ascending or descending.
@@ -230,7 +248,11 @@ impl<'a> Versions<'a> {
             },
             None => None,
         };
-        let stored = self.engine.get(Keyspace::Data, key)?;
+        self.top_of(key, intent, self.engine.get(Keyspace::Data, key)?)
+    }
+
+    #[inline]
+    fn top_of(&self, key: &[u8], intent: Option<Version>, stored: Option<Bytes>) -> Result<Option<Top>, Error> {
         let stored = stored.map(|stored| self.unless_aborted(key, stored, &Cell::default())).transpose()?;
         Ok(Top::of(intent, stored.flatten()))
     }
@@ -285,6 +307,21 @@ impl<'a> Versions<'a> {
     fn as_of(&self, key: &[u8], top: Top, at: TxnId) -> Result<Option<Version>, Error> {
         let known = if top.newest.id <= at { Some(top.newest) } else { top.below.filter(|below| below.id <= at) };
         known.map_or_else(|| older(self.engine, key, at), |version| Ok(Some(version)))
+    }
+}
+
+impl Gets<'_> {
+    /// The newest version of the next key up to the reader's ID. A tombstone may be left out, as in a scan.
+    pub fn version(&mut self, key: &[u8]) -> Result<Option<Version>, Error> {
+        let versions = self.versions;
+        let top = match &mut self.lookup {
+            // Intents must be read before Data, which the cursor may show as of an earlier moment.
+            Some(lookup) if versions.unresolved.is_none_or(|known| !known.span().contains(key)) => {
+                versions.top_of(key, None, lookup.get(key)?)?
+            }
+            _ => versions.top(key)?,
+        };
+        top.map_or(Ok(None), |top| versions.as_of(key, top, self.at))
     }
 }
 

@@ -7,7 +7,7 @@ use super::wait::Waiting;
 use crate::api::{Blob, Read, ReadResult, Reply, TxnMeta};
 use crate::columns::survives;
 use crate::lock::{self, Change};
-use crate::mvcc::{self, Limits, Looked, Scanned, Versions};
+use crate::mvcc::{self, Gets, Limits, Looked, Scanned, Versions};
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -143,12 +143,13 @@ impl Participant {
             return Ok(evaluated);
         }
         let mut evaluated = Evaluated { results: Vec::with_capacity(reads.len()), ..Evaluated::default() };
-        let mut room = SCAN_BYTES;
+        let keys = reads.iter().filter_map(|read| if let Read::Get { key } = read { Some(&key[..]) } else { None });
+        let (mut gets, mut room) = (versions.gets(keys, at), SCAN_BYTES);
         for read in reads {
             let result = match read {
                 Read::Get { .. } if room == 0 && self.store.version().has(Feature::BoundedGets) => break,
                 Read::Get { key } => {
-                    let (result, ids) = get(versions, key, at)?;
+                    let (result, ids) = get(&mut gets, key, at)?;
                     evaluated.saw(ids);
                     if let ReadResult::Value(Some(value)) = &result {
                         room = room.saturating_sub(value.len());
@@ -301,12 +302,9 @@ pub(super) fn room_after(result: &ReadResult, limits: Limits) -> usize {
 
 /// Reads one key. A read of the newest state also returns two IDs: that of the newest version, and the same unless it
 /// is a tombstone.
-fn get(versions: Versions<'_>, key: &[u8], at: TxnId) -> Result<(ReadResult, (TxnId, TxnId)), Error> {
-    if at != NEWEST {
-        return Ok((ReadResult::Value(versions.read_at(key, at)?.map(Blob)), (TxnId(0), TxnId(0))));
-    }
-    let version = versions.newest(key)?;
-    let id = version.as_ref().map_or(TxnId(0), |version| version.id);
+fn get(gets: &mut Gets<'_>, key: &[u8], at: TxnId) -> Result<(ReadResult, (TxnId, TxnId)), Error> {
+    let version = gets.version(key)?;
+    let id = version.as_ref().filter(|_| at == NEWEST).map_or(TxnId(0), |version| version.id);
     let value = version.and_then(|version| version.value).map(Blob);
     let shown = if value.is_some() { id } else { TxnId(0) };
     Ok((ReadResult::Value(value), (id, shown)))

@@ -25,7 +25,7 @@ use bytes::Bytes;
 use crossbeam_skiplist::SkipMap;
 use parking_lot::Mutex;
 use smallvec::SmallVec;
-use std::ops::{Bound, RangeBounds};
+use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -35,7 +35,8 @@ const FIRST_STEP: usize = 4;
 const MAX_STEP: usize = 256;
 
 /// Typical keys are stored inline in their nodes, so a comparison costs one CPU cache miss instead of two.
-pub(super) type Key = SmallVec<[u8; 36]>;
+pub(super) type Key = SmallVec<[u8; INLINE_KEY]>;
+const INLINE_KEY: usize = 36;
 
 /// One batch's write of a key: a value or a deletion.
 struct Version {
@@ -315,6 +316,7 @@ impl Memtable {
         self.maps[keyspace as usize].iter().map(|entry| entry.value().lock().kept.len()).sum()
     }
 
+    /// The first entries within `bounds`, and their keys in one buffer.
     fn read(
         &self,
         keyspace: Keyspace,
@@ -322,23 +324,34 @@ impl Memtable {
         reverse: bool,
         batch: u64,
         most: usize,
-    ) -> Vec<(Bytes, Written)> {
+    ) -> (Vec<Listed>, Vec<u8>) {
         // Not `SkipMap::range`: in 0.1.3 it keeps a reference to each entry that it passes, so that removed ones are never freed.
         let map = &self.maps[keyspace as usize];
         let first = if reverse { map.upper_bound(bounds.1) } else { map.lower_bound(bounds.0) };
         let entries = std::iter::successors(first, |entry| if reverse { entry.prev() } else { entry.next() });
         let inside = entries.take_while(|entry| RangeBounds::<[u8]>::contains(&bounds, &entry.key()[..]));
-        let pick = |entry: crossbeam_skiplist::map::Entry<'_, Key, Mutex<Versions>>| {
+        let (mut found, mut keys) = (Vec::new(), Vec::new());
+        for entry in inside {
             let versions = entry.value().lock();
-            let version = versions.kept.iter().rev().find(|version| version.batch <= batch);
-            version.map(|version| {
-                (Bytes::copy_from_slice(entry.key()), Written { batch: version.batch, value: version.value.clone() })
-            })
-        };
-        inside.filter_map(pick).take(most).collect()
+            let Some(version) = versions.kept.iter().rev().find(|version| version.batch <= batch) else { continue };
+            let written = Written { batch: version.batch, value: version.value.clone() };
+            drop(versions);
+            if found.is_empty() {
+                found.reserve(most);
+                keys.reserve(most * entry.key().len().min(INLINE_KEY));
+            }
+            found.push((keys.len()..keys.len() + entry.key().len(), written));
+            keys.extend_from_slice(entry.key());
+            if found.len() == most {
+                break;
+            }
+        }
+        (found, keys)
     }
 }
 
+/// An entry of the skip list, with the position of its key in a buffer.
+type Listed = (Range<usize>, Written);
 type Bounds<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
 /// The entries of a span as of a batch that a view holds open, in steps that grow.
@@ -349,7 +362,9 @@ pub(super) struct Walk {
     high: Bound<Vec<u8>>,
     reverse: bool,
     batch: u64,
-    ready: std::vec::IntoIter<(Bytes, Written)>,
+    ready: std::vec::IntoIter<Listed>,
+    /// The keys of the current step.
+    keys: Bytes,
     step: usize,
     done: bool,
 }
@@ -358,13 +373,13 @@ impl Walk {
     /// `span` is not empty.
     fn new(memtable: Arc<Memtable>, keyspace: Keyspace, span: &Span, reverse: bool, batch: u64) -> Walk {
         let (low, high) = (Bound::Included(span.start.clone()), Bound::Excluded(span.end.clone()));
-        let ready = Vec::new().into_iter();
-        Walk { memtable, keyspace, low, high, reverse, batch, ready, step: FIRST_STEP, done: false }
+        let (ready, keys) = (Vec::new().into_iter(), Bytes::new());
+        Walk { memtable, keyspace, low, high, reverse, batch, ready, keys, step: FIRST_STEP, done: false }
     }
 
     /// Skips the entries below `key` in an ascending walk.
     pub(super) fn skip_to(&mut self, key: &[u8]) {
-        while self.ready.as_slice().first().is_some_and(|(next, _)| **next < *key) {
+        while self.ready.as_slice().first().is_some_and(|(next, _)| self.keys[next.clone()] < *key) {
             self.ready.next();
         }
         if self.ready.len() == 0 && !self.done {
@@ -374,14 +389,14 @@ impl Walk {
 
     fn refill(&mut self) {
         let bounds = (self.low.as_ref().map(Vec::as_slice), self.high.as_ref().map(Vec::as_slice));
-        let found = self.memtable.read(self.keyspace, bounds, self.reverse, self.batch, self.step);
+        let (found, keys) = self.memtable.read(self.keyspace, bounds, self.reverse, self.batch, self.step);
         self.done = found.len() < self.step;
         self.step = (self.step * 4).min(MAX_STEP);
         if let Some((last, _)) = found.last().filter(|_| !self.done) {
             let bound = if self.reverse { &mut self.high } else { &mut self.low };
-            *bound = Bound::Excluded(last.to_vec());
+            *bound = Bound::Excluded(keys[last.clone()].to_vec());
         }
-        self.ready = found.into_iter();
+        (self.ready, self.keys) = (found.into_iter(), keys.into());
     }
 }
 
@@ -392,7 +407,7 @@ impl Iterator for Walk {
         if self.ready.len() == 0 && !self.done {
             self.refill();
         }
-        self.ready.next().map(Ok)
+        self.ready.next().map(|(key, written)| Ok((self.keys.slice(key), written)))
     }
 }
 

@@ -402,6 +402,10 @@ impl Engine for LsmEngine {
         }
     }
 
+    fn cached(&self, key: &[u8]) -> Option<Option<Bytes>> {
+        self.recall.get(key, self.visible.load(Ordering::Acquire))
+    }
+
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
         self.look(span, keyspace, false)
     }

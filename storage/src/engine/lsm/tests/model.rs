@@ -176,6 +176,10 @@ impl Run {
             let found = engine.get(keyspace, &key)?.map(Vec::from);
             assert_eq!(found.as_ref(), self.model.get(&(keyspace, key)));
         }
+        let mut live = SortedLookup::live(engine, span.clone(), 0);
+        for key in BTreeSet::from_iter(self.model.keys().map(|(_, key)| key).filter(|key| span.contains(key))) {
+            assert_eq!(live.get(key)?.map(Vec::from).as_ref(), self.model.get(&(Keyspace::Data, key.clone())));
+        }
         for (view, model) in std::mem::take(&mut self.views) {
             let mut lookup = SortedLookup::new(view.as_ref(), keyspace, span.clone());
             for key in self.keys_in(&span) {
