@@ -5,11 +5,12 @@
 //! length.
 //!
 //! The children of many keys are found in one search, before any is changed: a row may take over the key that another one had.
-//! The search keeps only their keys. The rows are read with their locks, and changed part by part.
+//! The search finds only their keys. The rows are read with their locks, and changed part by part.
 
 use super::carried::{Carried, Usage};
+use super::children::{compared_key, find_child_keys, refers_to};
 use super::events::{Cause, Check, Turn, Work, queue};
-use super::foreign_key::{find_children, key_at, search_layout};
+use super::foreign_key::key_at;
 use super::writer::TableWriter;
 use super::{Row, TableLayout, partition, trigger, violation};
 use crate::change::Change;
@@ -60,7 +61,6 @@ struct Child {
     /// The position of its table among the [`parts`] of the action.
     part: usize,
     row_key: Vec<u8>,
-    foreign_key: Option<Row>,
 }
 
 impl LostKey {
@@ -267,19 +267,12 @@ async fn search(context: &mut Context<'_>, cascades: &mut [&mut Cascade]) -> Res
     let lost: Vec<Row> = cascades.iter().map(|it| it.key.old.clone()).collect();
     let mut families = Vec::from_iter(lost.iter().map(|_| Vec::new()));
     for (part, link) in parts(&actions, whole).into_iter().enumerate() {
-        let layout = search_layout(link);
-        let found = find_children(context.txn, context.env, &layout, link, &lost, most).await?;
-        let child = |row: Row| Child {
-            part,
-            row_key: layout.primary.row_key(&row),
-            foreign_key: key_at(&row, &link.child_columns),
-        };
-        for (family, rows) in families.iter_mut().zip(found) {
-            family.extend(rows.into_iter().map(child));
+        let found = find_child_keys(context.txn, context.env, link, &lost, most).await?;
+        for (family, keys) in families.iter_mut().zip(found) {
+            family.extend(keys.into_iter().map(|row_key| Child { part, row_key }));
         }
     }
     for (cascade, children) in cascades.iter_mut().zip(families) {
-        context.env.memory.grow(children.iter().map(|child| LISTED + child.row_key.len()).sum())?;
         cascade.family = Some(Box::new(Family { search, found_at, children }));
     }
     Ok(())
@@ -326,6 +319,7 @@ async fn write_children(
     // Children may take over each other's unique keys, and a trigger that changes a later child must be noticed.
     let moves_keys = batch.iter().zip(&modes).any(|(it, mode)| it.key.new.is_some() && *mode == LockMode::Update);
     let is_one_batch = moves_keys || rules.has_triggers_before();
+    let lost = Vec::from_iter(batch.iter().map(|cascade| compared_key(context.env, link, &cascade.key.old)));
     let mut children = Vec::new();
     for (family, cascade) in batch.iter().enumerate() {
         children.extend(cascade.children().iter().map(|child| (family, child)));
@@ -344,7 +338,7 @@ async fn write_children(
         (read, rest) = rest.split_at(values.len());
         for (&(family, child), value) in read.iter().zip(values) {
             interrupt::turn(8).await?;
-            let Some(row) = tables.row_of(child, value.as_deref())? else { continue };
+            let Some(row) = tables.row_of(child, lost[family].as_deref(), value.as_deref())? else { continue };
             if is_one_batch {
                 memory.charge(&row, LISTED)?;
             }
@@ -385,16 +379,16 @@ impl ChildTables<'_> {
         (!self.carried.is_empty()).then(|| BTreeSet::from_iter(needed.map(|it| it.id.0)).into_iter().collect())
     }
 
-    /// A child in the columns of the table that has the foreign key; `None` if it has left its family since the search.
-    fn row_of(&mut self, child: &Child, stored: Option<&[u8]>) -> Result<Option<Row>> {
-        let Some(stored) = stored else { return Ok(None) };
+    /// A child in the columns of the table that has the foreign key; `None` if it no longer refers to the `lost` key.
+    fn row_of(&mut self, child: &Child, lost: Option<&[Value]>, stored: Option<&[u8]>) -> Result<Option<Row>> {
+        let (Some(lost), Some(stored)) = (lost, stored) else { return Ok(None) };
         let (whole, link) = (&self.whole.child, self.parts[child.part]);
         let describe = || {
             (TableLayout::new(link.child.clone()).loading(|_, it| !self.carried.has(it)), link.child.places_in(whole))
         };
         let (layout, places) = self.layouts.entry(child.part).or_insert_with(describe);
         let row = layout.decode(stored)?;
-        if key_at(&row, &link.child_columns) != child.foreign_key {
+        if !refers_to(link, &row, lost) {
             return Ok(None);
         }
         Ok(Some(if link.child.id == whole.id { row } else { partition::row_above(whole, places, row) }))

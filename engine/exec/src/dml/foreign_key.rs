@@ -12,28 +12,19 @@
 //!
 //! Invariant: a key with a NULL has no parent; it needs none, unless MATCH FULL finds other values beside the NULL.
 
+use super::children::{find_children, search_layout};
 use super::events::{Cause, Check, Turn, Work, queue};
-use super::stored_rows::StoredRows;
 use super::{Row, TableLayout, presence, violation};
-use crate::catalog::read_filter;
 use crate::change::Change;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
-use crate::memory::LISTED;
-use crate::operator::table;
 use bytes::Bytes;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::ForeignKeyLink;
-use quorate_storage::Span;
-use quorate_txn::{Columns, ImpliedLock, Isolation, LockMode, LockWait, Scan, Transaction};
+use quorate_txn::{ImpliedLock, Isolation, LockMode, LockWait, Transaction};
 use quorate_types::error::Result;
-use quorate_types::{CastKind, Value, cast, interrupt};
+use quorate_types::{CastKind, Value, cast};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Maximum entries in a page of children, and the number of keys whose children are searched for together.
-const PAGE: usize = 1_024;
-/// Maximum hashes that the filters of one search send with the commit.
-const MAX_FILTERED: usize = 65_536;
 
 /// A foreign key, with the catalog that has the partitions of its parent.
 pub type Parent<'p> = (&'p CatalogView, &'p ForeignKeyLink);
@@ -41,12 +32,6 @@ pub type Parent<'p> = (&'p CatalogView, &'p ForeignKeyLink);
 /// The values of a row at these positions, unless one is NULL.
 pub(super) fn key_at(row: &[Value], places: &[usize]) -> Option<Row> {
     places.iter().all(|place| !row[*place].is_null()).then(|| places.iter().map(|place| row[*place].clone()).collect())
-}
-
-/// The layout for a search of children, which needs only their primary and foreign key.
-pub fn search_layout(link: &ForeignKeyLink) -> TableLayout {
-    let is_in_key = |column| link.child.primary.columns.iter().any(|key| key.column == column);
-    TableLayout::new(link.child.clone()).loading(|place, it| link.child_columns.contains(&place) || is_in_key(it.id))
 }
 
 /// The key of a child, if it needs a parent.
@@ -179,17 +164,22 @@ pub(super) async fn verify(
     if let Some(at) = without_parent(txn, env, link, &referred).await?.first() {
         return Err(violation::still_referenced(env, link, &lost[places[*at]]));
     }
+    // Reading the written row avoids a search of the table, unless the row has changed again.
+    let (mut changed, mut wanted, mut unchanged) = (Vec::new(), Vec::new(), None);
     for at in without_parent(txn, env, link, &keys).await? {
-        // Reading the written row avoids a search of the table, unless the row has changed again.
         let row = txn.get(children[at], None).await?.map(|value| layout.decode(&value)).transpose()?;
-        let wanted = [as_parent(env, link, &keys[at])?];
-        if row.is_some_and(|row| key_of_child(link, &row).as_ref() == Some(&keys[at]))
-            || !find_children(txn, env, &layout, link, &wanted, 1).await?[0].is_empty()
-        {
-            return Err(violation::no_parent(env, link, &keys[at]));
+        if row.is_some_and(|row| key_of_child(link, &row).as_ref() == Some(&keys[at])) {
+            unchanged = Some(at);
+            break;
         }
+        changed.push(at);
+        wanted.push(as_parent(env, link, &keys[at])?);
     }
-    Ok(())
+    let found = find_children(txn, env, &layout, link, &wanted, 1).await?;
+    match found.iter().position(|rows| !rows.is_empty()).map(|first| changed[first]).or(unchanged) {
+        Some(at) => Err(violation::no_parent(env, link, &keys[at])),
+        None => Ok(()),
+    }
 }
 
 /// The ascending positions of the child keys that have no parent. Of equal keys, only the first is listed.
@@ -299,110 +289,15 @@ async fn find_parents(
 }
 
 /// The lock that keeps a referenced row from being deleted; `None` if the commit validates that instead.
-fn lock_of_rows(txn: &Transaction) -> Option<(LockMode, LockWait)> {
+pub(super) fn lock_of_rows(txn: &Transaction) -> Option<(LockMode, LockWait)> {
     (txn.isolation() == Isolation::ReadCommitted).then_some((LockMode::KeyShare, LockWait::Wait))
 }
 
 /// A child's key in the types of the parent.
-fn as_parent(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Result<Row> {
+pub(super) fn as_parent(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Result<Row> {
     if !link.converts {
         return Ok(key.to_vec());
     }
     let convert = |(value, (child, parent))| cast(value, child, &parent, CastKind::Assignment, &env.types);
     key.iter().zip(link.types().map(|(child, parent)| (child, parent.without_modifiers()))).map(convert).collect()
-}
-
-/// A parent's key in the types of the child, if it has an equal there: 1.5 has none among integers.
-fn as_child(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Option<Row> {
-    if !link.converts {
-        return Some(key.to_vec());
-    }
-    let convert = |(value, (child, parent))| cast(value, parent, child, CastKind::Assignment, &env.types).ok();
-    let converted: Row = key.iter().zip(link.types()).map(convert).collect::<Option<_>>()?;
-    as_parent(env, link, &converted).is_ok_and(|back| back == key).then_some(converted)
-}
-
-/// The changes that matter to a search for the children of `keys` in so many spans of the table itself, which have other rows too.
-fn columns_searched(txn: &Transaction, env: &Env, link: &ForeignKeyLink, keys: &[Row], spans: usize) -> Columns {
-    let filtered = || {
-        let ids = link.child_columns.iter().map(|place| link.child.columns[*place].id.0);
-        let columns = Vec::from_iter(ids.zip(link.types()).map(|(id, (child, parent))| (id, child, parent)));
-        let keys = Vec::from_iter(keys.iter().filter_map(|key| as_child(env, link, key)));
-        txn.filtering(&read_filter::with_keys(&columns, &keys))
-    };
-    let filters = txn.isolation() != Isolation::Serializable && keys.len() * spans <= MAX_FILTERED;
-    let of_key = || Some(BTreeSet::from_iter(link.key.columns.iter().map(|column| column.0)).into_iter().collect());
-    filters.then(filtered).flatten().or_else(of_key)
-}
-
-/// For each of these parent keys, up to `most` child rows that refer to it, with only their primary and foreign key.
-/// Keys that the index cannot distinguish share one scan, so a table without an index is read once for all of them.
-pub(super) async fn find_children(
-    txn: &mut Transaction,
-    env: &mut Env,
-    layout: &TableLayout,
-    link: &ForeignKeyLink,
-    keys: &[Row],
-    most: usize,
-) -> Result<Vec<Vec<Row>>> {
-    let txn = &mut *txn.loading(&layout.loaded);
-    let index = layout.index(link.child_index);
-    let (mut places, mut prefixes) = (table::<Vec<usize>>(), BTreeMap::<Vec<u8>, Vec<usize>>::new());
-    // The keys of rows hold the bytes of strings, so they cannot narrow a search by a nondeterministic collation.
-    let narrows = link.child_index.is_some() || link.types().all(|(_, parent)| parent.inexact_collation().is_none());
-    let searched = if narrows { link.child_columns.as_slice() } else { &[] };
-    for (at, key) in keys.iter().enumerate() {
-        let Some(key) = as_child(env, link, key) else { continue };
-        prefixes.entry(index.key_from(searched, &key)).or_default().push(at);
-        places.entry(link.compared(key)).or_default().push(at);
-    }
-    // The spans left to scan, each with the positions of its keys.
-    let mut open: Vec<(Span, Vec<usize>)> = prefixes.into_iter().map(|(key, at)| (Span::prefix(&key), at)).collect();
-    if open.is_empty() {
-        return Ok(vec![Vec::new(); keys.len()]);
-    }
-    let used = if link.child_index.is_none() { columns_searched(txn, env, link, keys, open.len()) } else { None };
-    open.iter().for_each(|(span, _)| txn.must_stay_valid(span.clone(), &used));
-    // A firm lock on the parent keeps new children out, so the search needs no locks if it sees the earlier ones.
-    txn.check_former_holders()?;
-    let lock = lock_of_rows(txn).filter(|_| link.child_index.is_some() || !txn.has_firm_locks());
-    let mut found = vec![Vec::<Row>::new(); keys.len()];
-    let is_in_key =
-        |place| link.child_columns.contains(&place) || layout.primary.columns.iter().any(|key| key.place == place);
-    let mut limit = most.saturating_mul(16).min(PAGE);
-    while !open.is_empty() {
-        let later = open.split_off(open.len().min(PAGE));
-        let scan = |(span, _): &(Span, Vec<usize>)| Scan { limit: Some(limit as u64), lock, ..Scan::all(span.clone()) };
-        let scans: Vec<Scan> = open.iter().map(scan).collect();
-        let (pages, mut values) = (txn.scan_many(&scans, &None).await?, Vec::<Bytes>::new());
-        for (page, (_, keys)) in pages.into_iter().zip(std::mem::take(&mut open)) {
-            values.extend(page.pairs.into_iter().map(|(_, value)| value));
-            open.extend(page.resume.map(|rest| (rest, keys)));
-        }
-        let mut values = StoredRows::of_entries(layout, link.child_index, values)?;
-        while let Some(value) = values.next(txn).await? {
-            interrupt::turn(8).await?;
-            let mut row = layout.decode(&value)?;
-            row.iter_mut()
-                .enumerate()
-                .filter(|(place, _)| !is_in_key(*place))
-                .for_each(|(_, value)| *value = Value::Null);
-            let key = link.compared(link.child_columns.iter().map(|place| row[*place].clone()));
-            for at in places.get(&key).into_iter().flatten() {
-                if found[*at].len() < most {
-                    env.memory.charge(&row, LISTED)?;
-                    found[*at].push(row.clone());
-                }
-            }
-        }
-        open.retain(|(_, keys)| keys.iter().any(|at| found[*at].len() < most));
-        open.extend(later);
-        limit = PAGE;
-    }
-    // A child that would fail the statement may be about to go. Cascades lock their children when they change them.
-    if most == 1 && txn.has_firm_locks() {
-        let children = Vec::from_iter(found.iter().flatten());
-        Box::pin(presence::lock_children(txn, layout, &children, &link.child_columns)).await?;
-    }
-    Ok(found)
 }

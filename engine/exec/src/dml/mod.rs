@@ -16,7 +16,7 @@
 //!                 large_values.rs, carried.rs (the large values that need not be read), copy_steps.rs,
 //!                 record/ (the operations on published tables)
 //!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages),
-//!                 presence.rs (waits for the writers of rows)
+//!                 children.rs (the rows that refer to a key), presence.rs (waits for the writers of rows)
 //!   later work    events.rs, deferred.rs, trigger.rs
 //! ```
 //! Searches for rows fetch them in parts of a bounded size (`stored_rows.rs`).
@@ -27,6 +27,7 @@ mod carried;
 mod cascade;
 mod changed_rows;
 mod check_option;
+mod children;
 mod conflict;
 mod copy_steps;
 mod deferrable_key;
