@@ -78,6 +78,8 @@ pub enum Step {
     },
     /// The rows of VALUES.
     Values(Arc<Vec<Vec<Expr>>>),
+    /// The rows of a bulk INSERT.
+    ValueList(quorate_planner::plan::ValueList),
     /// Keeps the rows that satisfy a condition.
     Filter(Expr),
     /// A condition that reads no row: all rows pass, or none is made.
@@ -346,6 +348,7 @@ fn step(kind: &NodeKind) -> Result<Step> {
             Step::FunctionScan { function: *function, args: args.clone(), ordinality: *ordinality }
         }
         NodeKind::Values { rows } => Step::Values(rows.clone()),
+        NodeKind::ValueList(list) => Step::ValueList(list.clone()),
         NodeKind::Filter { predicate, .. } => match reads_row(predicate) {
             true => Step::Filter(predicate.clone()),
             false => Step::Gate(predicate.clone()),

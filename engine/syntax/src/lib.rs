@@ -4,7 +4,7 @@
 //!  text ─► lex ─┬► tokens ─► front: split at semicolons ─┬► statement/: our parsers, for session statements and most DDL
 //!               │                                        ├► adapter/ and sqlparser: queries, DML, expressions, types
 //!               │                                        └► grammar/, after a syntax error: is it valid in PostgreSQL?
-//!               ├► adapter/rows: the many rows of a bulk INSERT, put into sqlparser's tree
+//!               ├► adapter/rows: the many rows of a bulk INSERT, kept beside sqlparser's tree
 //!               └► lex/fingerprint: the tokens with literals lifted out, the key of the plan cache
 //! ```
 //! `plpgsql` reads the bodies of routines, and leaves the SQL in them to this parser.
@@ -30,6 +30,7 @@ pub use adapter::dialect::prefix_operator_name;
 pub use adapter::elements::Like;
 pub use adapter::extent::ExpressionTexts;
 pub use adapter::marks::{Mark, Sample};
+pub use adapter::rows::{BulkRows, Constant};
 pub use adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use adapter::table::{DeleteSets, KeyOptions};
 pub use adapter::targets::parse_steps;

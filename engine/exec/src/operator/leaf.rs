@@ -7,9 +7,9 @@ use crate::function::sets::{Returned, set_returning};
 use crate::history::ChangeRows;
 use crate::program::{Step, Tree};
 use crate::system::{self, Asked, Key};
-use quorate_planner::plan::{Expr, TableFunction};
-use quorate_types::Value;
-use quorate_types::error::Result;
+use quorate_planner::plan::{Expr, Given, TableFunction, ValueList};
+use quorate_types::error::{Error, Result};
+use quorate_types::{Value, interrupt};
 use std::sync::Arc;
 
 /// State of a leaf.
@@ -39,7 +39,11 @@ impl Leaf {
 
     /// See `Operator::is_exhausted`.
     pub fn is_exhausted(&self) -> bool {
-        matches!(&self.tree.step, Step::Values(rows) if self.place >= rows.len())
+        match &self.tree.step {
+            Step::Values(rows) => self.place >= rows.len(),
+            Step::ValueList(list) => self.place >= list.count(),
+            _ => false,
+        }
     }
 
     /// The next rows.
@@ -47,6 +51,7 @@ impl Leaf {
         let tree = self.tree.clone();
         match &tree.step {
             Step::Values(rows) => self.values(rows, context).await,
+            Step::ValueList(list) => quorate_net::runtime::boxed(|| self.listed(list, context)).await,
             Step::FunctionScan { function: TableFunction::Changes, args, ordinality } => {
                 context.fix_start().await?;
                 quorate_net::runtime::boxed(|| self.changes(args, *ordinality, context)).await
@@ -93,6 +98,36 @@ impl Leaf {
             if let Some(memory) = &mut memory {
                 let is_given = |expr: &Expr| matches!(expr, Expr::Literal { .. } | Expr::Parameter { .. });
                 memory.charge(row.iter().zip(exprs).filter(|(_, expr)| !is_given(expr)).map(|(value, _)| value), 0)?;
+            }
+            out.push(row);
+            self.place += 1;
+            if context.env.calls_row_by_row() {
+                break;
+            }
+        }
+        Ok(some_rows(out))
+    }
+
+    async fn listed(&mut self, list: &ValueList, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let mut out = Vec::with_capacity(BATCH.min(list.count() - self.place));
+        let mut memory = context.reserve("computed values");
+        while let Some(cells) = list.row(self.place)
+            && out.len() < BATCH
+        {
+            interrupt::turn(1).await?;
+            let mut row = Vec::with_capacity(cells.len());
+            for cell in cells {
+                let given = match &cell.given {
+                    Given::Value(value) => Some(value),
+                    Given::Parameter(index) => context.env.params.get(*index),
+                };
+                row.push(given.ok_or_else(|| Error::internal("a parameter has no value"))?.clone());
+            }
+            for (slot, cell) in cells.iter().enumerate() {
+                let Some(form) = cell.form else { continue };
+                let value = context.value(&list.forms[form as usize], &row).await?;
+                memory.charge([&value], 0)?;
+                row[slot] = value;
             }
             out.push(row);
             self.place += 1;

@@ -253,6 +253,7 @@ impl State {
             | Step::CteScan(_)
             | Step::FunctionScan { .. }
             | Step::Values(_)
+            | Step::ValueList(_)
             | Step::OuterValues
             | Step::WorkTableScan(_) => State::Leaf(Box::new(leaf::Leaf::new(own))),
             Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(own))),

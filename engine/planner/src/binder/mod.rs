@@ -285,7 +285,10 @@ impl<'a> Binder<'a> {
             StatementKind::Sql(sql) => {
                 self.delete_sets.clone_from(&statement.delete_sets);
                 self.key_options.clone_from(&statement.key_options);
-                let bound = self.sql(sql)?;
+                let bound = match &**sql {
+                    ast::Statement::Insert(insert) => self.insert(insert, statement.rows.as_deref())?,
+                    other => self.sql(other)?,
+                };
                 Ok(self.with_changes(bound))
             }
             StatementKind::Definition(definition) => {
@@ -320,7 +323,7 @@ impl<'a> Binder<'a> {
         use ast::Statement as S;
         match statement {
             S::Query(query) => self.query_statement(query),
-            S::Insert(insert) => self.insert(insert),
+            S::Insert(insert) => self.insert(insert, None),
             S::Update(update) => self.update(update),
             S::Delete(delete) => self.delete(delete),
             S::Merge(merge) => self.merge(merge),

@@ -308,6 +308,11 @@ impl Planner {
                 };
                 self.filter(built, conjuncts)
             }
+            Rel::ValueList { mut list, columns } => {
+                let (layout, count) = (Vec::from_iter(columns.iter().map(|col| col.id)), list.count() as f64);
+                list.forms = self.all_slots(list.forms, &layout)?;
+                self.filter(leaf(NodeKind::ValueList(list), &columns, count), conjuncts)
+            }
             Rel::Values { rows, columns } => {
                 let built = self.values(rows, &columns)?;
                 self.filter(built, conjuncts)

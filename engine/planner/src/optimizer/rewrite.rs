@@ -116,6 +116,7 @@ impl Planner {
             Rel::Values { rows, .. } => {
                 rows.iter_mut().flatten().for_each(|expr| self.replace_expr(expr));
             }
+            Rel::ValueList { list, .. } => list.forms.iter_mut().for_each(|form| self.replace_expr(form)),
             Rel::Filter { .. }
             | Rel::Table { .. }
             | Rel::Virtual { .. }

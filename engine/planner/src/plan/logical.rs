@@ -88,6 +88,8 @@ pub enum Rel {
         /// The output columns.
         columns: Vec<Col>,
     },
+    /// The rows of a bulk INSERT. Its forms read its own columns.
+    ValueList { list: super::ValueList, columns: Vec<Col> },
     /// Rows for which a condition holds.
     Filter {
         /// The input rows.
@@ -257,6 +259,7 @@ impl Rel {
             Rel::WorkTable { work, .. } => visit(&work.expr()),
             Rel::Function { args, .. } => args.iter().for_each(visit),
             Rel::Values { rows, .. } => rows.iter().flatten().for_each(visit),
+            Rel::ValueList { list, .. } => list.forms.iter().for_each(visit),
             Rel::Filter { predicate, .. } => visit(predicate),
             Rel::Extend { columns, .. } => columns.iter().for_each(|(_, expr)| visit(expr)),
             Rel::ExtendSet { functions, .. } => functions.iter().flat_map(|(_, _, args)| args).for_each(visit),
@@ -306,6 +309,7 @@ impl Rel {
             | Rel::Cte { .. }
             | Rel::Function { .. }
             | Rel::Values { .. }
+            | Rel::ValueList { .. }
             | Rel::OuterValues { .. }
             | Rel::WorkTable { .. } => {}
         });
@@ -319,6 +323,7 @@ impl Rel {
             | Rel::Cte { columns, .. }
             | Rel::Function { columns, .. }
             | Rel::Values { columns, .. }
+            | Rel::ValueList { columns, .. }
             | Rel::WorkTable { columns, .. }
             | Rel::OuterValues { columns, .. }
             | Rel::Window { columns, .. }
@@ -348,6 +353,7 @@ impl Rel {
             | Rel::OuterValues { columns, .. }
             | Rel::Function { columns, .. }
             | Rel::Values { columns, .. }
+            | Rel::ValueList { columns, .. }
             | Rel::Window { columns, .. }
             | Rel::Distinct { columns, .. } => columns.iter_mut().for_each(col),
             Rel::Cte { columns, outer, .. } => {

@@ -14,7 +14,8 @@
 //!
 //! ```text
 //!   before the optimizer   bound.rs, logical.rs, walk.rs, height.rs (the stack that a plan needs)
-//!   operators              node.rs, visit.rs, lock.rs, window.rs, set_function.rs, search.rs, fragment.rs (for leaseholders)
+//!   operators              node.rs, visit.rs, lock.rs, window.rs, set_function.rs, search.rs, value_list.rs,
+//!                          fragment.rs (for leaseholders)
 //!   expressions            expr.rs, operator.rs, function.rs, collation.rs, copy.rs (the memory of copies)
 //!   their properties       equality.rs, implication.rs, safety.rs, volatility.rs
 //!   changes                dml.rs, rules.rs, partition.rs, ddl.rs, domain.rs, routine.rs
@@ -55,6 +56,7 @@ pub(crate) mod safety;
 pub mod search;
 pub mod security;
 mod set_function;
+mod value_list;
 mod visit;
 mod volatility;
 pub mod walk;
@@ -76,6 +78,7 @@ pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Node, NodeKind, Sca
 pub use operator::{CompareOp, Operator};
 pub use routine::{BoundTrigger, RoutineCall, RoutineChange, Transition, Triggers};
 pub use rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};
+pub use value_list::{Given, ListCell, ValueList};
 pub use window::Window;
 
 use crate::catalog::ColumnId;

@@ -242,6 +242,7 @@ fn in_all_rows(rows: &Node, expr: &Expr) -> Option<Expr> {
             .map(|first| &first[*slot])
             .filter(|first| rows.iter().all(|row| row[*slot] == **first))
             .cloned(),
+        (Expr::Column { slot, ty }, NodeKind::ValueList(list)) => list.in_all_rows(*slot, ty),
         (Expr::Cast { input, to, kind }, _) => {
             Some(Expr::Cast { input: Box::new(in_all_rows(rows, input)?), to: to.clone(), kind: *kind })
         }

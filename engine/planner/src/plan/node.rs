@@ -63,6 +63,8 @@ pub enum NodeKind {
         /// One expression per value. Shared with the program, since a load has many.
         rows: Arc<Vec<Vec<Expr>>>,
     },
+    /// The rows of a bulk INSERT.
+    ValueList(super::ValueList),
     /// Rows for which the predicate is true.
     Filter {
         /// The input rows.

@@ -65,6 +65,7 @@ pub(crate) fn parts_mut(rel: &mut Rel) -> (Vec<&mut Rel>, Vec<&mut Expr>) {
         }
         Rel::Function { args, .. } => (Vec::new(), args.iter_mut().collect()),
         Rel::Values { rows, .. } => (Vec::new(), rows.iter_mut().flatten().collect()),
+        Rel::ValueList { list, .. } => (Vec::new(), list.forms.iter_mut().collect()),
         Rel::Filter { input, predicate } => (vec![&mut **input], vec![predicate]),
         Rel::Extend { input, columns } => (vec![&mut **input], columns.iter_mut().map(|(_, expr)| expr).collect()),
         Rel::ExtendSet { input, functions } => {

@@ -193,6 +193,7 @@ impl Session {
             as_of: None,
             delete_sets: Vec::new(),
             key_options: Vec::new(),
+            rows: None,
             room,
             footprint: Default::default(),
         };

@@ -1,175 +1,382 @@
-//! The many rows of a bulk INSERT, read in one pass over the text.
+//! The many rows of a bulk INSERT, read in one pass over the text and kept without trees.
 //!
 //! ```text
-//!  INSERT INTO t (a, b) VALUES (1, 'x')   , (2, 'y'), (3, NULL)
-//!  └── sqlparser: the statement's form ┘     └── rows of literals, DEFAULT and now(), put into its tree
+//!  INSERT INTO t (a, b) VALUES (1, 'x'), (-2, $1::text), (DEFAULT, now()) ON CONFLICT DO NOTHING
+//!  └── sqlparser: the statement's form ┘                                  └── sqlparser ───────┘
+//!                              └── BulkRows: the kind and the position of each value ───┘
 //! ```
-//! sqlparser spends most of its time on the question whether a literal begins the name of a type, once per value. For
-//! thousands of rows that costs more than everything else that the node does for them.
+//! For thousands of rows, a tree for each value costs more than writing the rows does. A value is a literal or a parameter, perhaps
+//! with a cast, or else DEFAULT, the current time, or a call without arguments. Each distinct cast or call is parsed once. If any
+//! value is of another kind, sqlparser parses the whole statement.
 //!
-//! Invariant: the tree is the one that sqlparser would have built, spans included. Unless only such rows follow
-//! up to the end of the text, sqlparser parses all of it.
+//! Invariant: [`BulkRows::trees`] gives the rows that sqlparser would have built, spans included.
 
-use crate::lex::lexer::{Lexeme, Lexer, Token};
-use crate::lex::place::span_of;
+use crate::front::{parse_part, parse_tokens};
+use crate::lex::lexer::{Lexeme, Lexer, Rare, Token};
+use crate::lex::place::{Places, span_of};
+use crate::lex::tokens::tokenize_at;
+use crate::lex::{strings, weight};
 use crate::statement::{Statement, StatementKind};
+use quorate_types::error::Result;
+use quorate_types::meter;
 use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::ast::{Expr, Ident, Insert, Parens, SetExpr, Statement as Tree, UnaryOperator, Value, ValueWithSpan};
+use sqlparser::ast::{CastKind, DataType, Expr, Insert, Parens, SetExpr, Statement as Tree};
 use sqlparser::tokenizer::{Token as SqlToken, TokenWithSpan};
+use std::borrow::Cow;
+use std::ops::Range;
+use std::sync::Arc;
 
 /// Shorter texts go straight to sqlparser: the fast path would save nothing.
 const MIN_BYTES: usize = 1 << 10;
+/// Maximum number of distinct casts, and of distinct calls.
+const MAX_DISTINCT: usize = 64;
+/// Maximum number of tokens in the type of a cast.
+const MAX_TYPE_TOKENS: usize = 16;
+/// The keywords that are values, besides the literals.
+const VALUE_WORDS: [&str; 4] = ["default", "current_timestamp", "current_date", "localtimestamp"];
 
-/// A bulk INSERT, split after its first row.
-pub(crate) struct Bulk<'a> {
-    /// The statement with its first row only.
-    pub(crate) head: &'a str,
-    rows: Vec<Parens<Vec<Expr>>>,
-    /// Byte offset after the last row.
-    end: usize,
+/// The rows of a bulk INSERT. There are at least two, and all have the same width.
+#[derive(Debug, Default)]
+pub struct BulkRows {
+    /// The text of the statement, which the cells point into.
+    text: Box<str>,
+    /// The position of that text in the request.
+    base: usize,
+    width: usize,
+    cells: Vec<Cell>,
+    /// The positions of the two parentheses of each row.
+    parentheses: Vec<[u32; 2]>,
+    casts: Vec<DataType>,
+    expressions: Vec<Expr>,
 }
 
-impl<'a> Bulk<'a> {
-    /// Reads the rows of a long INSERT that ends with rows of literals; `None` for any other text.
-    pub(crate) fn read(sql: &'a str) -> Option<Bulk<'a>> {
-        if sql.len() < MIN_BYTES {
+/// One value, without its cast.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Constant<'a> {
+    Null,
+    Bool(bool),
+    /// The digits, perhaps behind a minus sign.
+    Number(&'a str),
+    String(Cow<'a, str>),
+    /// A placeholder such as `$1`.
+    Parameter(&'a str),
+    /// A keyword or a call, by its number for [`BulkRows::expression`].
+    Expression(usize),
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Cell {
+    kind: Kind,
+    cast: Option<u8>,
+    start: u32,
+    /// The end of the value without its cast.
+    value_end: u32,
+    end: u32,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Kind {
+    Null,
+    Bool(bool),
+    Number,
+    String,
+    EscapedString,
+    Parameter,
+    Expression(u8),
+}
+
+impl BulkRows {
+    /// The number of rows.
+    pub fn count(&self) -> usize {
+        self.parentheses.len()
+    }
+
+    /// The number of values in each row.
+    pub fn width(&self) -> usize {
+        self.width
+    }
+
+    /// The value at a position of a row, and the number of its cast for [`BulkRows::cast`].
+    pub fn get(&self, row: usize, at: usize) -> Result<(Constant<'_>, Option<usize>)> {
+        let cell = self.cells[row * self.width + at];
+        let text = &self.text[cell.start as usize..cell.value_end as usize];
+        let constant = match cell.kind {
+            Kind::Null => Constant::Null,
+            Kind::Bool(value) => Constant::Bool(value),
+            Kind::Number => Constant::Number(text),
+            Kind::String => Constant::String(unquoted(text)),
+            Kind::EscapedString => Constant::String(strings::escaped(text)?.into()),
+            Kind::Parameter => Constant::Parameter(text),
+            Kind::Expression(number) => Constant::Expression(number.into()),
+        };
+        Ok((constant, cell.cast.map(usize::from)))
+    }
+
+    /// The type of a cast, with the spans of its first occurrence.
+    pub fn cast(&self, number: usize) -> &DataType {
+        &self.casts[number]
+    }
+
+    /// The tree of a keyword or call, with the spans of its first occurrence.
+    pub fn expression(&self, number: usize) -> &Expr {
+        &self.expressions[number]
+    }
+
+    /// The keywords and calls of all rows, each with its position in the row.
+    pub fn expressions(&self) -> impl Iterator<Item = (usize, &Expr)> {
+        self.cells.iter().enumerate().filter_map(|(at, cell)| match cell.kind {
+            Kind::Expression(number) => Some((at % self.width, self.expression(number.into()))),
+            _ => None,
+        })
+    }
+
+    /// The rows as sqlparser's trees.
+    pub fn trees(&self) -> Result<Vec<Parens<Vec<Expr>>>> {
+        weight::charge(&self.text);
+        let mark = |token, at: u32| {
+            let start = self.base + at as usize;
+            AttachedToken(TokenWithSpan { token, span: span_of(start, start + 1) })
+        };
+        let tree = |cell: &Cell| tree_of(&self.text, self.base, cell.start as usize..cell.end as usize);
+        let mut rows = Vec::with_capacity(self.count());
+        for (cells, &[opening, closing]) in self.cells.chunks(self.width).zip(&self.parentheses) {
+            let (opening_token, closing_token) = (mark(SqlToken::LParen, opening), mark(SqlToken::RParen, closing));
+            rows.push(Parens { opening_token, content: cells.iter().map(tree).collect::<Result<_>>()?, closing_token });
+        }
+        Ok(rows)
+    }
+}
+
+fn unquoted(string: &str) -> Cow<'_, str> {
+    let inside = &string[1..string.len() - 1];
+    if inside.contains('\'') { inside.replace("''", "'").into() } else { inside.into() }
+}
+
+/// Parses one value of a text that begins at `base`.
+fn tree_of(text: &str, base: usize, bytes: Range<usize>) -> Result<Expr> {
+    let start = base + bytes.start;
+    parse_part(Places::new(text), (&text[bytes], start), |parser| parser.parse_expr())
+}
+
+/// Parses `text`, the part of a request from the byte `base` on, if it is one long INSERT with rows of constants. The tree of the
+/// statement has only the first of them.
+pub(crate) fn parse_bulk(places: Places<'_>, text: &str, base: usize) -> Option<Statement> {
+    if text.len() < MIN_BYTES {
+        return None;
+    }
+    let rows = BulkRows { base, ..BulkRows::default() };
+    let mut reader = Reader { text, lexer: Lexer::new(text), rows, casts: Vec::new(), expressions: Vec::new() };
+    reader.head()?;
+    reader.all_rows()?;
+    let rows = reader.rows;
+    let [[opening, first_closing], .., [_, last_closing]] = rows.parentheses[..] else { return None };
+    let end = last_closing as usize + 1;
+    let (head, tail) = (&text[..=first_closing as usize], &text[end..]);
+    weight::charge(head);
+    weight::charge(tail);
+    let tokens = || Ok([tokenize_at(head, base)?, tokenize_at(tail, base + end)?].concat());
+    let [mut statement] = <[Statement; 1]>::try_from(parse_tokens(places, &tokens).ok()?).ok()?;
+    if !inserts_row_at(&statement, base + opening as usize) {
+        return None;
+    }
+    meter::keep(text.len());
+    statement.end = statement.end.max(base + end);
+    statement.rows = Some(Arc::new(BulkRows { text: text.into(), ..rows }));
+    Some(statement)
+}
+
+/// Whether a statement inserts just the row of VALUES that begins at this byte.
+fn inserts_row_at(statement: &Statement, start: usize) -> bool {
+    let StatementKind::Sql(tree) = &statement.kind else { return false };
+    let Tree::Insert(Insert { source: Some(source), .. }) = &**tree else { return false };
+    let SetExpr::Values(values) = &*source.body else { return false };
+    source.with.is_none() && matches!(&values.rows[..], [row] if row.opening_token.0.span == span_of(start, start + 1))
+}
+
+/// Each method returns `None` if the text is not of the expected form.
+struct Reader<'a> {
+    text: &'a str,
+    lexer: Lexer<'a>,
+    rows: BulkRows,
+    /// The texts of the casts and of the expressions in `rows`.
+    casts: Vec<&'a str>,
+    expressions: Vec<&'a str>,
+}
+
+impl<'a> Reader<'a> {
+    fn text_of(&self, lexeme: Lexeme) -> &'a str {
+        &self.text[lexeme.start..lexeme.end]
+    }
+
+    fn first_byte(&self, lexeme: Lexeme) -> u8 {
+        self.text.as_bytes()[lexeme.start]
+    }
+
+    fn is_word(&self, lexeme: Lexeme, word: &str) -> bool {
+        lexeme.token == Token::Word && self.text_of(lexeme).eq_ignore_ascii_case(word)
+    }
+
+    /// Reads from INSERT to VALUES.
+    fn head(&mut self) -> Option<()> {
+        let first = self.lexer.next()?;
+        if !self.is_word(first, "insert") {
             return None;
         }
-        let mut reader = Reader { sql, lexer: Lexer::new(sql), width: 0, now: None };
-        let first = reader.lexer.next()?;
-        if !reader.is_word(first, "insert") {
-            return None;
-        }
+        let mut depth = 0usize;
         loop {
-            let lexeme = reader.lexer.next()?;
-            match lexeme.token {
-                Token::Other(_) => return None,
-                Token::Word if reader.is_word(lexeme, "values") => break,
+            let lexeme = self.lexer.next()?;
+            match self.first_byte(lexeme) {
+                b'(' => depth += 1,
+                b')' => depth = depth.checked_sub(1)?,
+                b';' => return None,
+                _ if depth == 0 && self.is_word(lexeme, "values") => return Some(()),
                 _ => {}
             }
         }
-        let (_, first) = reader.row()?;
-        let (mut rows, mut end) = (Vec::new(), first);
-        while let Some(lexeme) = reader.lexer.next() {
-            match sql.as_bytes()[lexeme.start] {
-                b',' => {
-                    let row;
-                    (row, end) = reader.row()?;
-                    rows.push(row);
-                }
-                b';' if reader.lexer.next().is_none() => break,
-                _ => return None,
-            }
-        }
-        Some(Bulk { head: &sql[..first], rows, end })
     }
 
-    /// Puts the rows into the statement that its head was parsed to; `None` if that is no INSERT with a list of rows.
-    pub(crate) fn complete(self, mut head: Vec<Statement>) -> Option<Vec<Statement>> {
-        let [Statement { kind: StatementKind::Sql(tree), end, .. }] = &mut head[..] else { return None };
-        let Tree::Insert(Insert { source: Some(source), .. }) = &mut **tree else { return None };
-        let SetExpr::Values(values) = &mut *source.body else { return None };
-        values.rows.extend(self.rows);
-        *end = self.end;
-        Some(head)
-    }
-}
-
-struct Reader<'a> {
-    sql: &'a str,
-    lexer: Lexer<'a>,
-    /// The number of values in the last row.
-    width: usize,
-    /// The tree of the first `now()`; the others differ in their names and spans alone.
-    now: Option<Expr>,
-}
-
-impl Reader<'_> {
-    fn is_word(&self, lexeme: Lexeme, word: &str) -> bool {
-        lexeme.token == Token::Word && self.sql[lexeme.start..lexeme.end].eq_ignore_ascii_case(word)
-    }
-
-    /// A row and the byte offset after it.
-    fn row(&mut self) -> Option<(Parens<Vec<Expr>>, usize)> {
-        let opening = self.lexer.next()?;
-        if self.sql.as_bytes()[opening.start] != b'(' {
-            return None;
-        }
-        let opening_token = Self::attached(SqlToken::LParen, opening);
-        let mut content = Vec::with_capacity(self.width);
+    /// Reads rows up to the end of the statement, or to a clause that does not concern them.
+    fn all_rows(&mut self) -> Option<()> {
         loop {
-            content.push(self.value()?);
-            let next = self.lexer.next()?;
-            match self.sql.as_bytes()[next.start] {
+            self.row()?;
+            let Some(next) = self.lexer.next() else { return Some(()) };
+            match self.first_byte(next) {
                 b',' => {}
-                b')' => {
-                    self.width = content.len();
-                    let closing_token = Self::attached(SqlToken::RParen, next);
-                    return Some((Parens { opening_token, content, closing_token }, next.end));
-                }
-                _ => return None,
+                b';' => return Some(()),
+                _ => return (self.is_word(next, "on") || self.is_word(next, "returning")).then_some(()),
             }
         }
     }
 
-    fn value(&mut self) -> Option<Expr> {
-        let lexeme = self.lexer.next()?;
-        if &self.sql[lexeme.start..lexeme.end] == "-" {
-            let number = self.lexer.next().filter(|next| matches!(next.token, Token::Integer | Token::Decimal))?;
-            let number = Box::new(self.literal(number)?);
-            return Some(Expr::UnaryOp { op: UnaryOperator::Minus, expr: number });
-        }
-        match lexeme.token {
-            Token::Word if self.is_word(lexeme, "default") => Some(Expr::Identifier(self.name(lexeme))),
-            Token::Word if self.is_word(lexeme, "now") => self.now(lexeme),
-            _ => self.literal(lexeme),
-        }
-    }
-
-    fn name(&self, lexeme: Lexeme) -> Ident {
-        Ident::with_span(span_of(lexeme.start, lexeme.end), &self.sql[lexeme.start..lexeme.end])
-    }
-
-    fn now(&mut self, name: Lexeme) -> Option<Expr> {
-        let (opening, closing) = (self.lexer.next()?, self.lexer.next()?);
-        if &self.sql[opening.start..closing.end] != "()" {
+    fn row(&mut self) -> Option<()> {
+        let (opening, before) = (self.lexer.next()?, self.rows.cells.len());
+        if self.first_byte(opening) != b'(' {
             return None;
         }
-        if self.now.is_none() {
-            self.now = crate::front::parse_expr("now()").ok();
-        }
-        let mut call = self.now.clone()?;
-        let Expr::Function(function) = &mut call else { return None };
-        function.name = self.name(name).into();
-        Some(call)
+        let closing = loop {
+            let next = self.value()?;
+            meter::keep(size_of::<Cell>());
+            match self.first_byte(next) {
+                b',' => {}
+                b')' => break next,
+                _ => return None,
+            }
+        };
+        let width = self.rows.cells.len() - before;
+        self.rows.parentheses.push([opening.start as u32, closing.start as u32]);
+        let earlier = std::mem::replace(&mut self.rows.width, width);
+        (before == 0 || earlier == width).then_some(())
     }
 
-    fn literal(&self, lexeme: Lexeme) -> Option<Expr> {
-        let text = &self.sql[lexeme.start..lexeme.end];
-        let value = match lexeme.token {
-            Token::Integer | Token::Decimal => Value::Number(text.to_string(), false),
-            Token::Text => Value::SingleQuotedString(text[1..text.len() - 1].replace("''", "'")),
-            Token::Word if text.eq_ignore_ascii_case("null") => Value::Null,
-            Token::Word if text.eq_ignore_ascii_case("true") => Value::Boolean(true),
-            Token::Word if text.eq_ignore_ascii_case("false") => Value::Boolean(false),
+    /// Reads a value, and returns the token after it.
+    fn value(&mut self) -> Option<Lexeme> {
+        let (first, mut next) = (self.lexer.next()?, self.lexer.next()?);
+        let (start, mut value_end, mut may_be_cast) = (first.start, first.end, true);
+        let kind = match first.token {
+            Token::Integer | Token::Decimal => Kind::Number,
+            Token::Text => Kind::String,
+            Token::Placeholder => Kind::Parameter,
+            Token::Other(Rare::String) if self.first_byte(first).eq_ignore_ascii_case(&b'e') => {
+                strings::escaped(self.text_of(first)).ok().map(|_| Kind::EscapedString)?
+            }
+            Token::Symbol if self.text_of(first) == "-" && next.start == first.end => {
+                if !matches!(next.token, Token::Integer | Token::Decimal) {
+                    return None;
+                }
+                // A cast would bind tighter than the sign.
+                (value_end, may_be_cast, next) = (next.end, false, self.lexer.next()?);
+                Kind::Number
+            }
+            Token::Word if self.is_word(first, "null") => Kind::Null,
+            Token::Word if self.is_word(first, "true") => Kind::Bool(true),
+            Token::Word if self.is_word(first, "false") => Kind::Bool(false),
+            Token::Word => {
+                if self.first_byte(next) == b'(' {
+                    let closing = self.lexer.next().filter(|it| self.first_byte(*it) == b')')?;
+                    (value_end, next) = (closing.end, self.lexer.next()?);
+                } else if !VALUE_WORDS.iter().any(|word| self.is_word(first, word)) {
+                    return None;
+                }
+                may_be_cast = false;
+                Kind::Expression(self.expression(start..value_end)?)
+            }
             _ => return None,
         };
-        Some(Expr::Value(ValueWithSpan { value, span: span_of(lexeme.start, lexeme.end) }))
+        let (mut cast, mut end) = (None, value_end);
+        if may_be_cast && self.first_byte(next) == b':' {
+            let colons = next.start;
+            (end, next) = self.end_of_type()?;
+            cast = Some(self.cast(start, colons..end)?);
+        }
+        self.rows.cells.push(Cell { kind, cast, start: start as u32, value_end: value_end as u32, end: end as u32 });
+        Some(next)
     }
 
-    fn attached(token: SqlToken, lexeme: Lexeme) -> AttachedToken {
-        AttachedToken(TokenWithSpan { token, span: span_of(lexeme.start, lexeme.end) })
+    /// Passes over the type of a cast. Returns its end, and the token after it.
+    fn end_of_type(&mut self) -> Option<(usize, Lexeme)> {
+        let (mut end, mut depth) = (None, 0usize);
+        for _ in 0..=MAX_TYPE_TOKENS {
+            let lexeme = self.lexer.next()?;
+            match self.first_byte(lexeme) {
+                b',' | b')' if depth == 0 => return Some((end?, lexeme)),
+                b'(' => depth += 1,
+                b')' => depth -= 1,
+                _ => {}
+            }
+            end = Some(lexeme.end);
+        }
+        None
     }
+
+    /// The number of the cast at these bytes, whose value begins at `start`.
+    fn cast(&mut self, start: usize, bytes: Range<usize>) -> Option<u8> {
+        let number = number_of(&mut self.casts, &self.text[bytes.clone()])?;
+        if usize::from(number) == self.rows.casts.len() {
+            let tree = tree_of(self.text, self.rows.base, start..bytes.end).ok()?;
+            let Expr::Cast { kind: CastKind::DoubleColon, expr, data_type, format: None } = &tree else { return None };
+            self.rows.casts.push(matches!(**expr, Expr::Value(_)).then(|| data_type.clone())?);
+        }
+        Some(number)
+    }
+
+    /// The number of the keyword or call at these bytes.
+    fn expression(&mut self, bytes: Range<usize>) -> Option<u8> {
+        let number = number_of(&mut self.expressions, &self.text[bytes.clone()])?;
+        if usize::from(number) == self.rows.expressions.len() {
+            self.rows.expressions.push(tree_of(self.text, self.rows.base, bytes).ok()?);
+        }
+        Some(number)
+    }
+}
+
+/// The position of `text` among the distinct texts, to which it is added if it is new.
+fn number_of<'a>(distinct: &mut Vec<&'a str>, text: &'a str) -> Option<u8> {
+    let number = distinct.iter().take_while(|known| **known != text).count();
+    if number == distinct.len() {
+        distinct.push(text);
+    }
+    u8::try_from(number).ok().filter(|_| number < MAX_DISTINCT)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::front::script::Script;
     use crate::front::{parse, parse_all};
 
     /// The statement, long enough to be read in bulk.
     fn padded(sql: &str) -> String {
         format!("{sql}{}", " ".repeat(MIN_BYTES))
+    }
+
+    /// The statement with all its rows in its tree.
+    fn completed(mut statement: Statement) -> String {
+        let rows = statement.rows.take().expect("it is a bulk INSERT");
+        let StatementKind::Sql(tree) = &mut statement.kind else { panic!("no SQL") };
+        let Tree::Insert(Insert { source: Some(source), .. }) = &mut **tree else { panic!("no INSERT") };
+        let SetExpr::Values(values) = &mut *source.body else { panic!("no VALUES") };
+        values.rows = rows.trees().unwrap();
+        format!("{statement:?}")
     }
 
     #[test]
@@ -178,40 +385,66 @@ mod tests {
             "INSERT INTO t VALUES (1, 'a'), (2, 'it''s'), (-3, NULL)",
             "insert into s.t (a, \"B\") values (1.5, true),\n  (.5, FALSE), (1e5, 'é\nü'), (-1., ''), (99999999999, '\\');",
             "INSERT INTO t VALUES (1) -- one\n, (2) ; -- two",
-            "INSERT INTO t VALUES (now(), DEFAULT), (default, NOW ()), (Now(), now())",
-            "INSERT INTO t AS x VALUES (1), (2)",
+            "INSERT INTO t VALUES (now(), DEFAULT), (default, NOW ()), (CURRENT_TIMESTAMP, f())",
+            "INSERT INTO t AS x VALUES ($1, E'a\\n'), ($2::numeric(5, 2), 'a' :: text[]) RETURNING a",
+            "INSERT INTO t VALUES (1), (NULL::timestamp with time zone) ON CONFLICT (a) DO UPDATE SET b = 1;",
         ] {
             let sql = padded(sql);
-            let bulk = Bulk::read(&sql).expect("it is a bulk INSERT");
-            assert!(!bulk.rows.is_empty());
-            let (fast, slow) = (parse(&sql).unwrap(), parse_all(&sql).unwrap());
-            assert_eq!(format!("{fast:?}"), format!("{slow:?}"));
+            assert_eq!(completed(parse(&sql).unwrap().remove(0)), format!("{:?}", parse_all(&sql).unwrap()[0]));
         }
     }
 
     #[test]
-    fn what_is_more_than_literals_is_left_to_sqlparser() {
+    fn values_come_without_their_quotes_and_casts() {
+        let sql = padded("INSERT INTO t VALUES (-1, 'it''s'::text, E'\\t'), ($1::text, true, DEFAULT)");
+        let rows = parse(&sql).unwrap()[0].rows.clone().unwrap();
+        let expected = [
+            (Constant::Number("-1"), None),
+            (Constant::String("it's".into()), Some(0)),
+            (Constant::String("\t".into()), None),
+            (Constant::Parameter("$1"), Some(0)),
+            (Constant::Bool(true), None),
+            (Constant::Expression(0), None),
+        ];
+        assert_eq!(Vec::from_iter((0..6).map(|at| rows.get(at / 3, at % 3).unwrap())), expected);
+    }
+
+    #[test]
+    fn a_bulk_insert_is_found_among_other_statements() {
+        let sql = format!("BEGIN; INSERT INTO t VALUES (0, ';'){}; COMMIT", ", (1, now())".repeat(400));
+        let mut script = Script::new(&sql).unwrap();
+        let mut next = || script.parse_more(&sql).map(|()| script.pop_parsed().unwrap()).unwrap();
+        assert!(next().rows.is_none());
+        assert_eq!(completed(next()), format!("{:?}", parse_all(&sql).unwrap()[1]));
+    }
+
+    #[test]
+    fn what_is_more_than_constants_is_left_to_sqlparser() {
         for sql in [
             "SELECT 1",
             "VALUES (1), (2)",
+            "INSERT INTO t VALUES (1)",
+            "INSERT INTO t VALUES (1), (1, 2)",
             "INSERT INTO t VALUES (1), (1 + 1)",
             "INSERT INTO t VALUES (1), (now)",
             "INSERT INTO t VALUES (1), (now(1))",
             "INSERT INTO t VALUES (1), (now() + 1)",
             "INSERT INTO t VALUES (1), ()",
             "INSERT INTO t VALUES (1), ('a' 'b')",
-            "INSERT INTO t VALUES (1), (E'a')",
-            "INSERT INTO t VALUES (1), (2) RETURNING a",
+            "INSERT INTO t VALUES (1), (-1::text)",
+            "INSERT INTO t VALUES (1), (1::int + 1)",
+            "INSERT INTO t VALUES (1), (1::int::text)",
+            "INSERT INTO t VALUES (1), (2) ORDER BY 1",
             "INSERT INTO t VALUES (1), (2); SELECT 1",
             "INSERT INTO t VALUES (1), (2",
             "INSERT INTO t VALUES (1), (- - 2)",
             "INSERT INTO t VALUES (1), 2",
+            "INSERT INTO t SELECT 1 UNION VALUES (1), (2)",
+            "INSERT INTO t WITH w AS (SELECT 1) VALUES (1), (2)",
+            "INSERT INTO t SELECT 1 IN (VALUES (1), (2)",
         ] {
-            assert!(Bulk::read(&padded(sql)).is_none(), "{sql}");
+            let sql = padded(sql);
+            assert_eq!(format!("{:?}", parse(&sql)), format!("{:?}", parse_all(&sql)));
         }
-        let rows_of_another = padded("INSERT INTO t SELECT 1 UNION VALUES (1), (2)");
-        assert!(Bulk::read(&rows_of_another).is_some());
-        assert_eq!(format!("{:?}", parse(&rows_of_another)), format!("{:?}", parse_all(&rows_of_another)));
-        assert!(parse(&padded("INSERT INTO t SELECT 1 IN (VALUES (1), (2)")).is_err());
     }
 }

@@ -3,7 +3,7 @@
 
 pub(crate) mod script;
 
-use crate::adapter::rows::Bulk;
+use crate::adapter::rows::parse_bulk;
 use crate::adapter::{self, respell};
 use crate::error;
 use crate::grammar::{self, Valid};
@@ -34,17 +34,20 @@ pub fn parse(sql: &str) -> Result<Vec<Statement>> {
     if sql.len() > MAX_BYTES {
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "statement text exceeds 64 MiB"));
     }
-    charged(sql, || {
-        let bulk = Bulk::read(sql).and_then(|bulk| parse_all(bulk.head).ok().and_then(|head| bulk.complete(head)));
-        bulk.map_or_else(|| parse_all(sql), Ok)
-    })
+    parse_piece(sql, 0..sql.len())
 }
 
-/// Charges the statements that `read` makes of `text` to the session.
-fn charged(text: &str, read: impl FnOnce() -> Result<Vec<Statement>>) -> Result<Vec<Statement>> {
+/// Parses whole statements at some bytes of a text, and charges them to the session.
+fn parse_piece(sql: &str, piece: std::ops::Range<usize>) -> Result<Vec<Statement>> {
+    let (places, base, text) = (Places::new(sql), piece.start, &sql[piece]);
     meter::run(|| {
-        crate::lex::weight::charge(text);
-        let mut statements = read()?;
+        let mut statements = match parse_bulk(places, text, base) {
+            Some(insert) => vec![insert],
+            None => {
+                crate::lex::weight::charge(text);
+                parse_tokens(places, &|| tokenize_at(text, base))?
+            }
+        };
         let footprint = meter::retain()?;
         statements.iter_mut().for_each(|statement| statement.footprint = footprint.clone());
         Ok(statements)
@@ -195,6 +198,7 @@ fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> R
         as_of,
         delete_sets,
         key_options,
+        rows: None,
         room: depth.room(),
         footprint: Default::default(),
     })
@@ -215,6 +219,7 @@ pub(crate) fn inner(cursor: &mut Cursor<'_>) -> Result<Box<Statement>> {
         as_of: None,
         delete_sets: Vec::new(),
         key_options: Vec::new(),
+        rows: None,
         room,
         footprint: Default::default(),
     }))

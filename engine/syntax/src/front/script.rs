@@ -3,10 +3,8 @@
 //! The text is cut into pieces of whole statements. Each is parsed and dropped before the first statement is returned, so that a
 //! syntax error anywhere runs nothing, and parsed again in its turn.
 
-use super::{MAX_BYTES, charged, parse, parse_tokens};
+use super::{MAX_BYTES, parse, parse_piece};
 use crate::lex::lexer::Lexer;
-use crate::lex::place::Places;
-use crate::lex::tokens::tokenize_at;
 use crate::statement::Statement;
 use crate::statement::routine::Splitter;
 use quorate_types::error::Result;
@@ -39,7 +37,7 @@ impl Script {
         if pieces.len() < 2 {
             return parse(sql).map(Script::from);
         }
-        let remaining = pieces.iter().map(|piece| Ok(parse_piece(sql, piece)?.len())).sum::<Result<usize>>()?;
+        let remaining = pieces.iter().map(|piece| Ok(parse_piece(sql, piece.clone())?.len())).sum::<Result<usize>>()?;
         Ok(Script { parsed: Default::default(), pieces: pieces.into_iter(), remaining })
     }
 
@@ -63,26 +61,31 @@ impl Script {
         while self.parsed.len() == 0
             && let Some(piece) = self.pieces.next()
         {
-            self.parsed = parse_piece(sql, &piece)?.into_iter();
+            self.parsed = parse_piece(sql, piece)?.into_iter();
         }
         Ok(())
     }
 }
 
-fn parse_piece(sql: &str, piece: &Range<usize>) -> Result<Vec<Statement>> {
-    let text = &sql[piece.clone()];
-    charged(text, || parse_tokens(Places::new(sql), &|| tokenize_at(text, piece.start)))
-}
-
 fn pieces_of(sql: &str) -> Result<Vec<Range<usize>>> {
     let (mut pieces, mut start, mut splitter, mut has_ended) = (Vec::new(), 0, Splitter::default(), false);
+    // The first byte of the current statement, if it is an INSERT that follows others of its piece.
+    let mut insert = None;
     for lexeme in Lexer::new(sql) {
         interrupt::spend(1)?;
-        if has_ended && lexeme.start - start >= PIECE_BYTES {
-            pieces.push(start..lexeme.start);
-            start = lexeme.start;
-        }
         let text = &sql.as_bytes()[lexeme.start..lexeme.end];
+        if has_ended {
+            if lexeme.start - start >= PIECE_BYTES {
+                pieces.push(start..lexeme.start);
+                start = lexeme.start;
+            }
+            insert = (start < lexeme.start && text.eq_ignore_ascii_case(b"insert")).then_some(lexeme.start);
+        }
+        // The rows of a long INSERT are read in bulk only if it is a piece of its own.
+        if let Some(first) = insert.take_if(|first| lexeme.end - *first >= PIECE_BYTES) {
+            pieces.push(start..first);
+            start = first;
+        }
         has_ended = splitter.ends(text == b";", |word| text.eq_ignore_ascii_case(word.as_bytes()));
     }
     pieces.push(start..sql.len());

@@ -125,6 +125,10 @@ impl<'a> Lexer<'a> {
         match (self.byte(0).to_ascii_lowercase(), self.byte(1), self.byte(2)) {
             (b'\'', ..) | (b'e' | b'b' | b'x' | b'n', b'\'', _) | (b'u', b'&', b'\'') => self.string(|_| ()),
             (b'"', ..) => self.name(Token::Quoted),
+            (b',' | b'(' | b')', ..) => {
+                self.at += 1;
+                Token::Symbol
+            }
             (b'u', b'&', b'"') => {
                 self.at += 2;
                 self.name(Token::Other(Rare::UnicodeName))

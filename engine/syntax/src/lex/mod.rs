@@ -16,7 +16,7 @@ pub(crate) mod long_names;
 pub(crate) mod outline;
 pub(crate) mod place;
 pub(crate) mod shape;
-mod strings;
+pub(crate) mod strings;
 pub(crate) mod token_cursor;
 pub(crate) mod tokens;
 pub(crate) mod weight;

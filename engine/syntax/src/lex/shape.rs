@@ -20,7 +20,8 @@ pub fn shape(sql: &str) -> String {
         let mut lexer = Lexer::new(sql);
         std::iter::from_fn(move || lexer.next())
     };
-    let given = lexemes().filter(|lexeme| lexeme.token == Token::Placeholder);
+    let given = sql.contains('$').then(lexemes).into_iter().flatten();
+    let given = given.filter(|lexeme| lexeme.token == Token::Placeholder);
     let mut parameters =
         given.filter_map(|lexeme| sql[lexeme.start + 1..lexeme.end].parse::<u32>().ok()).max().map_or(0, u64::from);
     let (mut shape, mut end, mut keeps_integer) = (String::with_capacity(sql.len()), None, false);

@@ -16,7 +16,7 @@ pub(crate) fn plain(constant: &str) -> String {
 }
 
 /// The value of `E'...'`.
-pub(super) fn escaped(constant: &str) -> Result<String> {
+pub(crate) fn escaped(constant: &str) -> Result<String> {
     let bytes = joined(constant);
     let (mut rest, mut value) = (bytes.as_slice(), Vec::with_capacity(bytes.len()));
     loop {

@@ -35,11 +35,13 @@ pub(crate) mod user_type;
 pub(crate) mod vacuum;
 pub(crate) mod view;
 
+use crate::adapter::rows::BulkRows;
 use crate::adapter::table::{DeleteSets, KeyOptions};
 use definition::Definition;
 use quorate_types::Encoding;
 use quorate_types::stack::Room;
 use sqlparser::ast;
+use std::sync::Arc;
 
 /// One statement and its position in the source text.
 #[derive(quorate_derive::SendSync)]
@@ -56,6 +58,8 @@ pub struct Statement {
     pub delete_sets: Vec<DeleteSets>,
     /// Storage options, of the keys that have some.
     pub key_options: Vec<KeyOptions>,
+    /// All rows of a bulk INSERT, whose tree has only the first.
+    pub rows: Option<Arc<BulkRows>>,
     /// The stack that walks of its trees may need.
     pub room: Room,
     /// The memory charged for all statements of the same text.
@@ -73,6 +77,7 @@ impl Statement {
             as_of: None,
             delete_sets: Vec::new(),
             key_options: Vec::new(),
+            rows: None,
             room: Room::default(),
             footprint: Default::default(),
         }
@@ -81,7 +86,7 @@ impl Statement {
 
 impl Clone for Statement {
     fn clone(&self) -> Statement {
-        let Statement { kind, start, end, as_of, delete_sets, key_options, room, footprint } = self;
+        let Statement { kind, start, end, as_of, delete_sets, key_options, rows, room, footprint } = self;
         let kind = room.provide(|| kind.clone());
         Statement {
             kind,
@@ -90,6 +95,7 @@ impl Clone for Statement {
             as_of: *as_of,
             delete_sets: delete_sets.clone(),
             key_options: key_options.clone(),
+            rows: rows.clone(),
             room: *room,
             footprint: footprint.clone(),
         }
@@ -98,10 +104,10 @@ impl Clone for Statement {
 
 impl std::fmt::Debug for Statement {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Statement { kind, start, end, as_of, delete_sets, key_options, room, footprint: _ } = self;
+        let Statement { kind, start, end, as_of, delete_sets, key_options, rows, room, footprint: _ } = self;
         let mut shown = f.debug_struct("Statement");
         shown.field("place", &(start..end)).field("as_of", as_of).field("delete_sets", delete_sets);
-        shown.field("key_options", key_options);
+        shown.field("key_options", key_options).field("rows", rows);
         room.provide(|| shown.field("kind", kind).finish())
     }
 }

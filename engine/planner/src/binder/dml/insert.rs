@@ -7,12 +7,14 @@ use crate::binder::scope::{Level, ident, name_parts, name_span};
 use crate::binder::{Binder, Bound};
 use crate::catalog::acl::Rights;
 use crate::catalog::{Column, Identity, Table};
+use crate::parser::BulkRows;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::{self, Expr, Node, NodeKind};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The source of a plan before the optimizer fills it in.
@@ -21,7 +23,7 @@ pub(super) fn no_source() -> Node {
 }
 
 /// Where the values of one column come from.
-enum Cell {
+pub(super) enum Cell {
     /// The value at this position in the source row.
     Given(usize),
     /// The values at these positions in the source row are parts of the column.
@@ -31,19 +33,20 @@ enum Cell {
 }
 
 /// The table of an INSERT, and its target columns.
-struct Target<'i> {
-    table: Arc<Table>,
+pub(super) struct Target<'i> {
+    pub(super) table: Arc<Table>,
     /// Positions of the target columns.
     places: Vec<usize>,
     /// For each target column, the fields and subscripts after its name.
     steps: Vec<Vec<ast::AccessExpr>>,
     /// The column list as written. Empty means all columns, in order.
     named: &'i [ast::ObjectName],
-    overriding: Option<&'i ast::InsertOverriding>,
+    pub(super) overriding: Option<&'i ast::InsertOverriding>,
 }
 
 impl Binder<'_> {
-    pub(in crate::binder) fn insert(&mut self, insert: &ast::Insert) -> Result<Bound> {
+    /// `bulk` has the rows of a bulk INSERT, whose tree has only the first.
+    pub(in crate::binder) fn insert(&mut self, insert: &ast::Insert, bulk: Option<&BulkRows>) -> Result<Bound> {
         self.tag = "INSERT";
         let (name, alias) = self.insert_table(insert)?;
         let table = self.written_table(name, Rights::INSERT)?;
@@ -58,6 +61,7 @@ impl Binder<'_> {
                 let query = self.insert_rows(&nothing, &[ast::Parens::with_empty_span(Vec::new())])?;
                 return self.insert_of(nothing.table, &alias, insert, query);
             }
+            Some(_) if let Some(rows) = bulk => self.insert_bulk(&target, rows)?,
             Some(source) => match plain_values(source) {
                 Some(rows) => {
                     let spread = self.spread_variables(rows)?;
@@ -238,19 +242,41 @@ impl Binder<'_> {
         })
     }
 
-    fn insert_rows(&mut self, target: &Target<'_>, rows: &[ast::Parens<Vec<ast::Expr>>]) -> Result<Query> {
+    /// For rows of `given` values: where each column comes from, and its default. `written` are the values of all rows, or at least
+    /// the keywords among them, each with its position in the row.
+    fn cells_and_defaults<'e>(
+        &mut self,
+        target: &Target<'_>,
+        given: usize,
+        written: impl Iterator<Item = (usize, &'e ast::Expr)>,
+    ) -> Result<(Vec<Cell>, Vec<Expr>)> {
         let table = &target.table;
-        let given = rows.first().map_or(0, |row| row.content.len());
         self.refuse_missing(target.named, given)?;
         let places = &target.places[..given.min(target.places.len())];
-        let defaulted = rows.iter().flat_map(|row| row.content.iter().enumerate().filter(|(_, cell)| is_default(cell)));
-        let defaulted: std::collections::BTreeSet<usize> = defaulted.map(|(at, _)| at).collect();
+        let mut defaulted = BTreeSet::new();
+        defaulted.extend(written.filter(|(_, cell)| is_default(cell)).map(|(at, _)| at));
         let has_values = |at: &usize| !defaulted.contains(at);
         let defaults =
             self.defaults(table, |place| places.iter().position(|it| *it == place).filter(has_values).is_none())?;
         self.need_columns(table, Rights::INSERT, places);
         self.note_unnamed_columns(table, target.named, given);
-        let cells = cells(target, places);
+        Ok((cells(target, places), defaults))
+    }
+
+    fn insert_bulk(&mut self, target: &Target<'_>, rows: &BulkRows) -> Result<Query> {
+        if self.may_list_values() && rows.width() <= target.places.len() {
+            let (cells, defaults) = self.cells_and_defaults(target, rows.width(), rows.expressions())?;
+            if let Some(query) = self.value_list(target, (&cells, &defaults), rows) {
+                return Ok(query);
+            }
+        }
+        self.insert_rows(target, &rows.trees()?)
+    }
+
+    fn insert_rows(&mut self, target: &Target<'_>, rows: &[ast::Parens<Vec<ast::Expr>>]) -> Result<Query> {
+        let (table, given) = (&target.table, rows.first().map_or(0, |row| row.content.len()));
+        let written = rows.iter().flat_map(|row| row.content.iter().enumerate());
+        let (cells, defaults) = self.cells_and_defaults(target, given, written)?;
         let mut bound_rows = Vec::with_capacity(rows.len());
         // One row may call set-returning functions, like a select list.
         self.levels.push(Level { sets: (rows.len() == 1).then(Vec::new), ..Level::new("VALUES") });
@@ -311,7 +337,7 @@ impl Binder<'_> {
         Ok(bound)
     }
 
-    fn cell(
+    pub(super) fn cell(
         &mut self,
         column: &Column,
         cell: &ast::Expr,
@@ -346,7 +372,12 @@ impl Binder<'_> {
     }
 
     /// Whether a given value overrides the generated one of an identity column. Fails if no value may be given.
-    fn value_counts(&self, column: &Column, overriding: Option<&ast::InsertOverriding>, span: Span) -> Result<bool> {
+    pub(super) fn value_counts(
+        &self,
+        column: &Column,
+        overriding: Option<&ast::InsertOverriding>,
+        span: Span,
+    ) -> Result<bool> {
         if column.generated {
             return Err(crate::binder::ddl::generated::not_insertable(column));
         }

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   statements    insert.rs, update.rs (and DELETE), merge.rs, copy.rs, changes.rs (data-modifying WITH)
+//!   rows          value_list.rs (the many rows of a bulk INSERT)
 //!   clauses       conflict.rs (ON CONFLICT, SET, RETURNING), arbiter.rs (the conflict target), current_of.rs
 //!   assignments   part.rs (elements and fields of a column), row_assignment.rs (several columns at once)
 //!   constraints   rules.rs (those that a statement can break), row_rules.rs (those of stored rows)
@@ -19,3 +20,4 @@ pub(super) mod row_assignment;
 pub(super) mod row_rules;
 pub(super) mod rules;
 mod update;
+mod value_list;

@@ -15,7 +15,10 @@ impl Binder<'_> {
         use ast::Value as V;
         let span = value.span;
         match &value.value {
-            V::Number(digits, _) => self.number(digits, span),
+            V::Number(digits, _) => match self.number(digits) {
+                Ok((value, ty)) => Ok(Expr::literal(value, ty)),
+                Err(error) => Err(self.at(error, span)),
+            },
             V::SingleQuotedString(text) | V::EscapedStringLiteral(text) | V::UnicodeStringLiteral(text) => {
                 Ok(self.string(text, span))
             }
@@ -40,21 +43,17 @@ impl Binder<'_> {
     }
 
     /// An integer of the smallest of int4, int8, numeric that holds it; with a point or exponent, numeric.
-    fn number(&mut self, digits: &str, span: Span) -> Result<Expr> {
+    pub(in crate::binder) fn number(&self, digits: &str) -> Result<(Value, Type)> {
         if let Ok(value) = digits.parse::<i32>() {
-            return Ok(Expr::literal(Value::Int4(value), Type::Int4));
+            return Ok((Value::Int4(value), Type::Int4));
         }
         if let Ok(value) = digits.parse::<i64>() {
-            return Ok(Expr::literal(Value::Int8(value), Type::Int8));
+            return Ok((Value::Int8(value), Type::Int8));
         }
-        let value = match Value::parse(digits, &Type::NUMERIC, &self.types) {
-            Ok(value) => value,
-            Err(error) => return Err(self.at(error, span)),
-        };
-        Ok(Expr::literal(value, Type::NUMERIC))
+        Ok((Value::parse(digits, &Type::NUMERIC, &self.types)?, Type::NUMERIC))
     }
 
-    fn parameter(&mut self, name: &str, span: Span) -> Result<Expr> {
+    pub(in crate::binder) fn parameter(&mut self, name: &str, span: Span) -> Result<Expr> {
         let number = name.strip_prefix('$').and_then(|digits| digits.parse::<usize>().ok());
         let Some(number) =
             number.filter(|number| (1..=MAX_PARAMETERS).contains(number) && self.has_positional(*number))

@@ -454,7 +454,7 @@ fn plain_name(kind: &NodeKind) -> String {
         }
         NodeKind::FunctionScan { function, .. } => format!("Function Scan on {}", function.name()),
         NodeKind::Values { rows } if rows.len() == 1 => "Result".into(),
-        NodeKind::Values { .. } => "Values Scan".into(),
+        NodeKind::Values { .. } | NodeKind::ValueList(_) => "Values Scan".into(),
         NodeKind::Filter { .. } => "Filter".into(),
         NodeKind::Project { .. } => "Project".into(),
         NodeKind::ProjectSet { .. } => "ProjectSet".into(),

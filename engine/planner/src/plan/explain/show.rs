@@ -69,9 +69,10 @@ impl Names {
                 .map(|number| format!("outer.value{number}"))
                 .chain(["outer.number".into()])
                 .collect(),
-            NodeKind::CteScan { .. } | NodeKind::WorkTableScan { .. } | NodeKind::Values { .. } => {
-                (1..=node.types.len()).map(|number| format!("column{number}")).collect()
-            }
+            NodeKind::CteScan { .. }
+            | NodeKind::WorkTableScan { .. }
+            | NodeKind::Values { .. }
+            | NodeKind::ValueList(_) => (1..=node.types.len()).map(|number| format!("column{number}")).collect(),
         };
         Names(names)
     }
