@@ -151,7 +151,8 @@ async fn play_stories(seeds: Range<u64>, stream: bool) -> StoryReport {
     let addresses = Addresses { postgres: std::env::var("DIFFER_POSTGRES").ok(), ..Addresses::default() };
     let servers = Servers::open(&addresses).await.unwrap();
     let (grammar, report) = Default::default();
-    let mut run = Run { servers: &servers, grammar, replays: 0, verbose: false, vectors: false, stream, report };
+    let mut run =
+        Run { servers: &servers, grammar, replays: 0, verbose: false, vectors: false, stream, rules_off: None, report };
     for seed in seeds {
         run.seed(seed).await.unwrap();
     }

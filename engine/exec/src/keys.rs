@@ -276,6 +276,7 @@ pub struct ScanLayout {
     /// If a search needs only columns of the primary key above its filter: how to decode them from the key of a row.
     pub key_only: Option<Vec<KeyPart>>,
     pub unparsed: Option<Box<Unparsed>>,
+    pub partial: Option<Box<Partial>>,
     /// Length of an output row.
     pub width: usize,
 }
@@ -287,6 +288,15 @@ pub struct Unparsed {
     pub layout: ScanLayout,
     /// The slots of those that are needed as trees above the filter.
     pub parsed_later: Vec<usize>,
+}
+
+/// The decoding of the plain rows that an UPDATE changes, without the columns that it does not read (`dml/copied.rs`).
+#[derive(Clone, Debug)]
+pub struct Partial {
+    /// The decoded ones among [`ScanLayout::row_columns`].
+    pub columns: Vec<(u32, usize, Type)>,
+    /// The slot that gets the stored row, if columns are copied from it.
+    pub carrier: Option<usize>,
 }
 
 /// One column of an index entry's key, in the order in which they are encoded.
@@ -327,6 +337,7 @@ impl ScanLayout {
             covering,
             key_only: None,
             unparsed: None,
+            partial: None,
             width: scan.columns.len(),
             index: layout,
         })
@@ -334,18 +345,33 @@ impl ScanLayout {
 
     /// Decodes the wanted columns of a row.
     pub fn decode_row(&self, value: &[u8]) -> Result<Vec<Value>> {
-        let mut out = vec![Value::Null; self.width];
-        self.defaults.iter().for_each(|(slot, value)| out[*slot] = value.clone());
-        row::decode_needed(value, &self.row_columns, &|id| needs_column(&self.used, id), &mut out)?;
+        let mut out = Vec::with_capacity(self.width);
+        self.decode_into(value, &mut out)?;
         Ok(out)
+    }
+
+    /// Like [`ScanLayout::decode_row`], into a buffer.
+    pub fn decode_into(&self, value: &[u8], out: &mut Vec<Value>) -> Result<()> {
+        out.clear();
+        out.resize_with(self.width, || Value::Null);
+        self.defaults.iter().for_each(|(slot, value)| out[*slot] = value.clone());
+        match &self.partial {
+            Some(partial) if row::is_plain(value) => {
+                partial.carrier.iter().for_each(|slot| out[*slot] = Value::bytea(value));
+                row::decode_row(value, &partial.columns, out)
+            }
+            _ => row::decode_needed(value, &self.row_columns, &|id| needs_column(&self.used, id), out),
+        }
     }
 
     /// Like [`ScanLayout::decode_row`], for the filter. A row that passes goes through [`ScanLayout::complete`].
     pub fn decode_lazily(&self, value: &[u8]) -> Result<Vec<Value>> {
-        match &self.unparsed {
-            Some(unparsed) => unparsed.layout.decode_row(value),
-            None => self.decode_row(value),
-        }
+        self.lazy().decode_row(value)
+    }
+
+    /// The layout by which [`ScanLayout::decode_lazily`] decodes.
+    pub fn lazy(&self) -> &ScanLayout {
+        self.unparsed.as_ref().map_or(self, |unparsed| &unparsed.layout)
     }
 
     /// Parses the documents of a row that the operators above need whole.
@@ -541,16 +567,23 @@ fn bounded(prefix: &[u8], lower: BoundKey, upper: BoundKey, column: &KeyColumn) 
 
 /// The key given by values for every key column; `None` if one is NULL.
 pub fn point_key(layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<Option<Vec<u8>>> {
-    let mut key = Vec::with_capacity(layout.prefix.len() + 10 * layout.columns.len());
+    let mut key = Vec::new();
+    Ok(set_point_key(&mut key, layout, span, env)?.then_some(key))
+}
+
+/// Like [`point_key`], into a buffer. Returns whether there is a key.
+pub fn set_point_key(key: &mut Vec<u8>, layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<bool> {
+    key.clear();
+    key.reserve(layout.prefix.len() + 10 * layout.columns.len());
     key.extend_from_slice(&layout.prefix);
     for (expr, column) in span.equal.iter().zip(&layout.columns) {
         let value = env.look(expr, &[])?;
         if value.is_null() {
-            return Ok(None);
+            return Ok(false);
         }
-        column.encode(&mut key, &value);
+        column.encode(key, &value);
     }
-    Ok(Some(key))
+    Ok(true)
 }
 
 /// The first bytes of all entries of a key of an inverted index.

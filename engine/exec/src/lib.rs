@@ -4,7 +4,7 @@
 //!   Plan ──compile──► Program (shared by executions) ──► Run ──► tree of operators ──► Context { txn, env } ──► Transaction
 //! ```
 //! Operators are pulled: `next` returns a batch of rows or the end. A batch is one page of a scan, so that the cost of an
-//! asynchronous call is paid once for many rows.
+//! asynchronous call is paid once for many rows. A plan for one key first tries to do without them, as a [`PointRun`].
 //!
 //! The modules form layers. Each uses only modules that stand before it in this table:
 //!
@@ -25,7 +25,7 @@
 //! | DML | `dml`, `copy`, `history` | writes with their constraints; the formats of COPY; changes and UNDO |
 //! | | `publish` | the changes of publications, for logical replication |
 //! | DDL | `ddl`, `check`, `backup` | schema changes; CHECK TABLE; RESTORE and the records of backups |
-//! | routines | `run`, `locked_rows`, `routine` | one execution; cursors that lock; functions and procedures |
+//! | routines | `point`, `run`, `locked_rows`, `routine` | plans for one key; one execution; cursors that lock; functions and procedures |
 //!
 //! SQL is recursive, so some arrows must point up: an expression or a trigger calls a routine, and `Env` carries state for all
 //! layers. `tests/src/tidy/layers.rs` lists each such arrow with its reason, and refuses any other.
@@ -56,6 +56,7 @@ mod memory;
 pub mod monitor;
 pub mod notify;
 mod operator;
+mod point;
 mod program;
 pub mod publish;
 mod pushdown;
@@ -84,6 +85,7 @@ pub use eval::{Authority, Context, Effects, Env, Facts, Notice, SessionSequences
 pub use keys::ScanLayout;
 pub use locked_rows::LockedRows;
 pub use memory::{MemoryCharge, QueryMemory, SessionMemory};
+pub use point::{PointOutcome, PointRun};
 pub use program::{Program, Step};
 pub use pushdown::RowReduce;
 pub use retry::retry;

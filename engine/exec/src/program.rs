@@ -3,9 +3,9 @@
 //! A [`Tree`] is a plan node whose inputs are shared (`Arc`), so that an operator can own its part of the plan, and
 //! with the layout of keys and rows worked out.
 
-use crate::dml::{Carried, TableLayout};
+use crate::dml::{Carried, Copied, SingleWriter, TableLayout};
 use crate::eval::Calls;
-use crate::keys::ScanLayout;
+use crate::keys::{IndexLayout, ScanLayout};
 use crate::operator::{Suitability, adapt_scans};
 use quorate_planner::catalog::{ColumnId, VirtualTable};
 use quorate_planner::plan::node::Memoize;
@@ -36,8 +36,19 @@ pub struct Program {
     /// The table that is changed.
     pub target: Option<Arc<TableLayout>>,
     pub(crate) calls: Calls,
+    /// Set for a plan for one key.
+    pub(crate) point: Option<PointLayout>,
     /// The memory of the plan and of its trees.
     pub footprint: Footprint,
+}
+
+/// The facts that the fused operator of a plan for one key needs beside its trees.
+#[derive(Debug)]
+pub(crate) struct PointLayout {
+    /// See [`Point::is_repeatable`](quorate_planner::plan::point::Point::is_repeatable).
+    pub is_repeatable: bool,
+    /// See [`SingleWriter::parents_of`].
+    pub parents: Vec<IndexLayout>,
 }
 
 /// A node of a program.
@@ -187,6 +198,12 @@ impl Program {
         if let Some(tree) = source.as_mut().filter(|_| !carried.is_empty()).and_then(Arc::get_mut) {
             tree.carry(&carried);
         }
+        let copied = match (&plan.body, source.as_mut().and_then(Arc::get_mut)) {
+            (PlanBody::Update(update), Some(Tree { step: Step::Scan(scan, layout), .. })) => {
+                Copied::of_update(update, scan, layout)
+            }
+            _ => None,
+        };
         let init = plan.init.iter().map(|init| Ok((init.kind.clone(), Tree::new(&init.node)?)));
         let mut init = init.collect::<Result<Vec<_>>>()?;
         let mut ctes = plan.ctes.iter().map(Tree::new).collect::<Result<Vec<_>>>()?;
@@ -199,7 +216,12 @@ impl Program {
             PlanBody::CopyFrom(copy) => Some(&copy.insert.table),
             _ => None,
         };
-        let target = target.map(|table| Arc::new(TableLayout::new(table.clone()).loading(|_, it| !carried.has(it))));
+        let target = target.map(|table| TableLayout::new(table.clone()).loading(|_, it| !carried.has(it)));
+        let target = target.map(|layout| Arc::new(layout.copying(copied)));
+        let point = plan.point().filter(|_| calls == Calls::None).map(|point| PointLayout {
+            is_repeatable: point.is_repeatable,
+            parents: SingleWriter::parents_of(&plan.body),
+        });
         let parts = match &plan.body {
             PlanBody::With(parts) => {
                 let mut programs =
@@ -212,7 +234,12 @@ impl Program {
         // The trees are copies of the plan's nodes, which take as much again.
         meter::keep(meter::kept());
         let footprint = meter::retain()?;
-        Ok(Program { source, init, ctes, parts, target, calls, footprint, plan })
+        Ok(Program { source, init, ctes, parts, target, calls, point, footprint, plan })
+    }
+
+    /// Whether a [`PointRun`](crate::PointRun) can run it.
+    pub fn is_point(&self) -> bool {
+        matches!(self.point, Some(PointLayout { is_repeatable: true, .. }))
     }
 
     /// Fails if a read-only transaction may not run it.

@@ -3,7 +3,8 @@
 use crate::Row;
 use crate::dml;
 use crate::eval::{Calls, Context, Env, abandon, nesting};
-use crate::operator::{Operator, Spool, run_init};
+use crate::operator::{Operator, Spool, give_way, run_init};
+use crate::point::PointRun;
 use crate::program::Program;
 use crate::sequence;
 use crate::settings::Settings;
@@ -11,8 +12,8 @@ use quorate_net::runtime::boxed;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::PlanBody;
 use quorate_txn::{Client, Transaction};
-use quorate_types::Value;
 use quorate_types::error::{Error, Result};
+use quorate_types::{Value, interrupt};
 use std::sync::Arc;
 
 /// How far a statement has come.
@@ -31,6 +32,8 @@ pub struct Run {
     ctes: Vec<Spool>,
     operator: Option<Operator>,
     started: bool,
+    /// Whether it first tries to do without its operators.
+    is_point: bool,
     changed: u64,
     returned: u64,
 }
@@ -42,7 +45,21 @@ impl Run {
         env.nesting.plan = (program.calls != Calls::None || program.source.is_none() || program.target.is_some())
             .then(|| program.plan.clone());
         let ctes = program.ctes.iter().map(|_| Spool::default()).collect();
-        Run { program, env, ctes, operator: None, started: false, changed: 0, returned: 0 }
+        Run {
+            is_point: program.is_point(),
+            program,
+            env,
+            ctes,
+            operator: None,
+            started: false,
+            changed: 0,
+            returned: 0,
+        }
+    }
+
+    /// Declares that a [`PointRun`] has declined the statement, which spares it a second try.
+    pub fn skip_point(&mut self) {
+        self.is_point = false;
     }
 
     /// The evaluation environment.
@@ -139,7 +156,15 @@ impl Run {
     }
 
     pub(crate) async fn advance(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
-        let Run { program, env, ctes, operator, started, changed, returned } = self;
+        if std::mem::take(&mut self.is_point) {
+            // A routine may run such statements in a loop.
+            interrupt::turn(1).await?;
+            give_way().await;
+            if let Some(outcome) = self.run_point(txn, client) {
+                return Ok(outcome);
+            }
+        }
+        let Run { program, env, ctes, operator, started, changed, returned, .. } = self;
         let program: &Program = program;
         let mut context = Context { txn, client, env, ctes, program };
         if !*started {
@@ -167,6 +192,15 @@ impl Run {
             }
             None => Ok(Outcome::Done),
         }
+    }
+
+    /// Runs the whole statement as a [`PointRun`], unless that declines.
+    fn run_point(&mut self, txn: &mut Transaction, client: &Client) -> Option<Outcome> {
+        self.env.snapshot.get_or_insert(txn.snapshot());
+        let mut point = PointRun::default();
+        let mut outcome = point.run(&self.program, &mut self.env, txn, client)?;
+        (self.started, self.changed, self.returned) = (true, outcome.count, outcome.count);
+        Some(outcome.row().map_or(Outcome::Done, |row| Outcome::Rows(vec![std::mem::take(row)])))
     }
 }
 

@@ -99,6 +99,9 @@ struct Stories {
     /// Make Quorate store all strings apart from their rows, which must change no answer.
     #[arg(long)]
     large_values: bool,
+    /// Rules of the optimizer that are switched off, with commas between them [default: point_plan, for every fourth seed].
+    #[arg(long, value_name = "RULES")]
+    rules_off: Option<String>,
 }
 
 #[derive(clap::Args, Debug)]
@@ -210,6 +213,7 @@ async fn play(arguments: &Stories) -> Result<bool, String> {
         verbose,
         vectors,
         stream: arguments.stream,
+        rules_off: arguments.rules_off.clone(),
         report: Default::default(),
     };
     let played = if arguments.script.is_empty() {

@@ -12,7 +12,7 @@ const ORDER: &str = "broadcast change retry records memory
     column pushdown program operator
     dml copy history publish
     ddl check backup
-    run locked_rows routine";
+    point run locked_rows routine";
 
 /// The arrows that point up: a file, and the modules above it that it may name. This list only shrinks.
 const UPWARD: &[(&str, &str)] = &[

@@ -8,7 +8,7 @@ use quorate_planner::catalog::{Column, Table};
 use quorate_planner::plan::logical::collect_columns;
 use quorate_planner::plan::partition::Route;
 use quorate_planner::plan::rules::ViewCondition;
-use quorate_planner::plan::{Expr, MergeAction, PlanBody, WriteRules};
+use quorate_planner::plan::{Expr, MergeAction, PlanBody, Update, WriteRules};
 use quorate_types::Type;
 use std::collections::BTreeSet;
 
@@ -25,7 +25,15 @@ pub(super) struct Usage {
 }
 
 impl Usage {
-    fn reads<'e>(&mut self, exprs: impl IntoIterator<Item = &'e Expr>) {
+    /// The use that an update makes before its rules and RETURNING.
+    pub fn of_update(update: &Update) -> Usage {
+        let mut usage = Usage::default();
+        usage.reads_all_but(&update.table, &update.passed);
+        usage.assigns(&update.set);
+        usage
+    }
+
+    pub fn reads<'e>(&mut self, exprs: impl IntoIterator<Item = &'e Expr>) {
         exprs.into_iter().for_each(|expr| collect_columns(expr, &mut self.read));
     }
 
@@ -39,7 +47,7 @@ impl Usage {
     }
 
     /// Adds the columns that the rules of one table read; `None` if they may read any. Every field is named, since a new one may.
-    fn obeys(&mut self, rules: &WriteRules) -> Option<()> {
+    pub fn obeys(&mut self, rules: &WriteRules) -> Option<()> {
         let WriteRules {
             table,
             generated,
@@ -93,8 +101,7 @@ impl<'r> Carried<'r> {
         let mut usage = Usage::default();
         let (rules, returning) = match body {
             PlanBody::Update(update) => {
-                usage.reads_all_but(&update.table, &update.passed);
-                usage.assigns(&update.set);
+                usage = Usage::of_update(update);
                 (&update.rules, &update.returning)
             }
             PlanBody::Delete(delete) => {

@@ -69,6 +69,29 @@ pub(super) async fn children_written(
     Ok(())
 }
 
+/// [`children_written`] as a plain call, for one change and a key into the parent's primary index, `index`. Returns whether the change is
+/// seen to need no check, without waiting.
+pub(super) fn has_parent_now(
+    txn: &mut Transaction,
+    link: &ForeignKeyLink,
+    index: &IndexLayout,
+    change: &Change,
+) -> bool {
+    let new = change.after().filter(|_| !change.keeps(&link.child_columns));
+    let Some(values) = new.and_then(|row| key_of_child(link, row)) else { return true };
+    let lock = lock_of_rows(txn).filter(|_| txn.has_room_for_locks());
+    // A transaction that runs again takes the lock that its read implies.
+    if lock.is_none() && txn.is_again() {
+        return false;
+    }
+    let (key, implied) = (index.key_from(&link.parent_columns, &values), txn.implying(ImpliedLock::Parent));
+    let is_found = matches!(txn.get_now(&key, lock, &implied), Ok(Some(Some(_))));
+    if is_found && txn.isolation() != Isolation::Serializable {
+        txn.depend_on(&key, &implied);
+    }
+    is_found
+}
+
 /// The index keys that [`children_written`] will look up, where it needs neither a conversion nor a partition for them.
 pub(super) fn parent_keys(env: &Env, link: &ForeignKeyLink, changes: &[Change]) -> Vec<Vec<u8>> {
     if link.converts || link.parent.partitioning.is_some() || env.facts.deferred.defers(link.key.id, link.key.deferral)

@@ -11,6 +11,7 @@
 //! Invariant: references come from a read of the same key right before the write, so the commit fails if they are outdated.
 //! Invariant: [`row::UNREAD`] is never stored.
 
+use super::copied::PartialRow;
 use super::layout::Pair;
 use super::store::Store;
 use super::{Row, TableLayout};
@@ -123,7 +124,7 @@ fn kept_values<'s>(
     if unread == 0 { Ok(kept) } else { Err(Error::internal("a large value that was not read has lost its row")) }
 }
 
-/// Makes the error of a refused row again with the values that were not read, since its DETAIL shows them.
+/// Makes the error of a refused row again with the values that were not read or not decoded, since its DETAIL shows them.
 pub(super) async fn refusal(
     context: &mut Context<'_>,
     store: Store<'_>,
@@ -131,7 +132,9 @@ pub(super) async fn refusal(
     error: Error,
     refuse: impl FnOnce(&Env, &Row) -> Result<()>,
 ) -> Result<()> {
-    if row.iter().any(is_unread)
+    if let Some(partial) = PartialRow::of(store.layout, row) {
+        refuse(context.env, &partial.whole()?)?;
+    } else if row.iter().any(is_unread)
         && let Some(stored) = context.txn.get(&store.layout.primary.row_key(row), None).await?
     {
         let stored = TableLayout::new(store.layout.table.clone()).decode(&stored)?;

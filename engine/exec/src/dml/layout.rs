@@ -1,12 +1,14 @@
 //! Rows of one table as keys and values.
 
+use super::copied::{Copied, PartialRow};
+use crate::change::Change;
 use crate::dml::Row;
 use crate::eval::Env;
 use crate::keys::IndexLayout;
 use quorate_planner::catalog::{Column, Index, Table};
 use quorate_planner::plan::{BoundIndex, Expr, WriteRules};
 use quorate_sort::IndirectSort;
-use quorate_txn::{Columns, needs_column};
+use quorate_txn::{Client, Columns, needs_column};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row;
@@ -18,6 +20,25 @@ pub type Pair = (Vec<u8>, Vec<u8>);
 /// A pair with room for most rows.
 pub fn spare_pair() -> Pair {
     (Vec::with_capacity(64), Vec::with_capacity(256))
+}
+
+/// The effect of a change on the entry that its old row has in an index.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum OldEntry {
+    /// There is none.
+    Absent,
+    /// The row keeps its key there, or still has none.
+    Stays,
+    Goes,
+}
+
+/// The write that the new row of a change needs in an index.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum NewEntry {
+    Needless,
+    Plain,
+    /// A row that may need an envelope (`large_values.rs`).
+    Wide,
 }
 
 /// How rows of a table are stored, worked out once per plan.
@@ -35,6 +56,8 @@ pub struct TableLayout {
     defaults: Option<Vec<(usize, Value)>>,
     /// The columns whose large values [`TableLayout::decode`] needs. The others become [`row::UNREAD`].
     pub loaded: Columns,
+    /// The columns that the statement, an UPDATE, copies as bytes.
+    pub(super) copied: Option<Copied>,
     /// Position of the hidden row id, if there is one.
     pub rowid: Option<usize>,
     /// The number of values that its indexes compute from a row.
@@ -57,6 +80,7 @@ impl TableLayout {
             computed: table.indexes.iter().map(|index| index.texts().count()).sum(),
             rowid: table.columns.iter().position(|column| column.hidden),
             loaded: None,
+            copied: None,
             leaves: Default::default(),
             is_published: Default::default(),
             table,
@@ -78,6 +102,11 @@ impl TableLayout {
             self.loaded = Some(columns().filter(|(place, it)| is_needed(*place, it)).map(|(_, it)| it.id.0).collect());
         }
         self
+    }
+
+    /// The layout for an UPDATE that copies these columns.
+    pub(crate) fn copying(self, copied: Option<Copied>) -> TableLayout {
+        TableLayout { copied, ..self }
     }
 
     /// Appends to a row the values of the predicates and expressions of the indexes. All keys are made of such rows.
@@ -110,13 +139,65 @@ impl TableLayout {
         if index.is_none() {
             let mut writer = row::RowWriter::new(&mut pair.1);
             for (id, place, _) in &self.all_columns {
-                match &row[*place] {
-                    Value::Null if !self.table.columns[*place].missing.is_null() => writer.push_null(*id),
-                    value => writer.push(*id, value),
-                }
+                self.push_column(&mut writer, (*id, *place), &row[*place]);
             }
         }
         has_entry
+    }
+
+    /// Adds the value of the column with this id and position to a stored row.
+    #[inline]
+    pub(super) fn push_column(&self, writer: &mut row::RowWriter<'_>, (id, place): (u32, usize), value: &Value) {
+        match value {
+            Value::Null if !self.table.columns[place].missing.is_null() => writer.push_null(id),
+            value => writer.push(id, value),
+        }
+    }
+
+    /// The effect of a change on its old entry in an ordered index. The key of one that goes is left in `before`.
+    pub(super) fn old_entry(
+        &self,
+        index: Option<usize>,
+        change: &Change,
+        before: &mut Pair,
+        after: &mut Pair,
+    ) -> OldEntry {
+        let Some(old) = change.before() else { return OldEntry::Absent };
+        if change.after().is_some_and(|new| self.has_same_keys(index, old, new)) {
+            return OldEntry::Stays;
+        }
+        if !self.set_keys(before, index, old) {
+            return OldEntry::Absent;
+        }
+        let has_entry = change.after().is_some_and(|new| self.set_keys(after, index, new));
+        if has_entry && before.0 == after.0 { OldEntry::Stays } else { OldEntry::Goes }
+    }
+
+    /// The write that a change needs in an ordered index, whose pair is left in `after`.
+    pub(super) fn new_entry(
+        &self,
+        client: &Client,
+        index: Option<usize>,
+        change: &Change,
+        before: &mut Pair,
+        after: &mut Pair,
+    ) -> Result<NewEntry> {
+        let Some(new) = change.after() else { return Ok(NewEntry::Needless) };
+        if index.is_none() {
+            if let Some(partial) = PartialRow::of(self, new) {
+                self.set_keys(after, None, new);
+                partial.encode(&mut after.1)?;
+            } else {
+                self.set_pair(after, None, new);
+            }
+            let is_wide = client.is_too_wide(after.1.len()) || new.iter().any(row::is_unread);
+            return Ok(if is_wide { NewEntry::Wide } else { NewEntry::Plain });
+        }
+        let old = change.before();
+        let is_needless = old.is_some_and(|old| self.has_same_keys(index, old, new))
+            || !self.set_keys(after, index, new)
+            || old.is_some_and(|old| self.set_keys(before, index, old)) && before == after;
+        Ok(if is_needless { NewEntry::Needless } else { NewEntry::Plain })
     }
 
     /// Key and value of a row in the primary index.

@@ -13,8 +13,8 @@
 //! ```text
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs, replica/ (subscriptions)
 //!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs, notes.rs (vector indexes),
-//!                 large_values.rs, carried.rs (the large values that need not be read), copy_steps.rs,
-//!                 record/ (the operations on published tables)
+//!                 large_values.rs, carried.rs (the large values that need not be read), copied.rs (the columns that need not be decoded),
+//!                 single.rs (one row, without waiting), copy_steps.rs, record/ (the operations on published tables)
 //!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages),
 //!                 children.rs (the rows that refer to a key), presence.rs (waits for the writers of rows)
 //!   later work    events.rs, deferred.rs, trigger.rs
@@ -29,6 +29,7 @@ mod changed_rows;
 mod check_option;
 mod children;
 mod conflict;
+mod copied;
 mod copy_steps;
 mod deferrable_key;
 mod deferred;
@@ -48,6 +49,7 @@ mod parts;
 mod presence;
 pub(super) mod record;
 mod replica;
+mod single;
 mod store;
 mod stored_rows;
 mod trigger;
@@ -57,6 +59,7 @@ mod violation;
 mod writer;
 
 pub use carried::Carried;
+pub use copied::Copied;
 pub use deferred::{Deferred, DeferredMark};
 pub use events::{Events, finish_statement};
 pub use exclusion::Exclusion;
@@ -67,6 +70,7 @@ pub use layout::TableLayout;
 pub use newer_values::refuse_newer_values;
 pub use partition::belongs;
 pub use replica::{Replica, Streamed};
+pub use single::{Pairs, SingleWriter};
 pub use trigger::fire_statement;
 pub use unique::{are_new, find_keys};
 pub use violation::{clashing_keys, duplicated_key};

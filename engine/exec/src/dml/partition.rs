@@ -35,8 +35,11 @@ pub(super) fn store<'s>(layout: &'s TableLayout, rules: &'s WriteRules, place: u
     let Some(routing) = &rules.routing else { return Store { layout, rules, leaf: None } };
     let (all, leaf) = (layout.leaves.0.get_or_init(|| vec_of_locks(routing.leaves.len())), &routing.leaves[place]);
     let is_loaded = |above: usize| quorate_txn::needs_column(&layout.loaded, layout.table.columns[above].id.0);
-    let describe =
-        || TableLayout::new(leaf.rules.table.clone()).loading(|own, _| leaf.places[own].is_none_or(is_loaded));
+    // Columns are copied only for a direct partition, which has the same positions.
+    let describe = || {
+        let own = TableLayout::new(leaf.rules.table.clone()).copying(layout.copied.clone());
+        own.loading(|own, _| leaf.places[own].is_none_or(is_loaded))
+    };
     let layout = all[place].get_or_init(|| Box::new(describe()));
     Store { layout, rules: &leaf.rules, leaf: Some(leaf) }
 }

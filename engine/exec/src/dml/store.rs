@@ -7,8 +7,9 @@
 //! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
 //! batch may exchange keys. Rows are in the columns of this table, which may be a partition of the statement's.
 
+use super::copied::PartialRow;
 use super::large_values::WideRows;
-use super::layout::{Pair, spare_pair};
+use super::layout::{NewEntry, OldEntry, Pair, spare_pair};
 use super::unique::{MANY, are_free, is_taken, locks_new_keys, read_new_keys, waits};
 use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, partition, presence, violation};
 use crate::catalog::enter_partition;
@@ -63,8 +64,11 @@ impl Store<'_> {
 
     /// Checks the types and NOT NULL of a new row, and that it belongs to this partition.
     pub fn check_columns(&self, env: &Env, row: &[Value]) -> Result<()> {
-        let table = &self.layout.table;
-        for (column, value) in table.columns.iter().zip(row) {
+        let (table, partial) = (&self.layout.table, PartialRow::of(self.layout, row));
+        for (place, (column, value)) in table.columns.iter().zip(row).enumerate() {
+            if partial.is_some_and(|partial| partial.is_copied(place)) {
+                continue;
+            }
             if value.is_null() && !column.nullable && !column.is_virtual {
                 return Err(violation::not_null(env, table, &column.name, row));
             }
@@ -135,13 +139,8 @@ impl Store<'_> {
                 boxed(|| exclusion::entries_written(context, *self, (index, changes), place)).await?;
             }
         }
-        context.env.facts.job.wrote(changes.len());
-        context.env.facts.state.activity.wrote(layout.table.id.0, changes);
-        let settings = context.env.settings.derived();
-        if settings.refreshes_statistics {
-            context.env.facts.state.statistics.wrote(&layout.table, changes);
-        }
-        let links = if settings.is_replica { &[] } else { rules.foreign_keys.as_slice() };
+        self.count_written(context.env, changes);
+        let links = if context.env.settings.derived().is_replica { &[] } else { rules.foreign_keys.as_slice() };
         if !rules.indexes.is_empty() {
             changes.iter_mut().for_each(|change| change.truncate(layout.table.columns.len()));
         }
@@ -154,6 +153,15 @@ impl Store<'_> {
             foreign_key::children_written(context, layout, link, changes).await?;
         }
         Ok(())
+    }
+
+    /// Counts written rows for monitoring and statistics.
+    pub fn count_written(&self, env: &Env, changes: &[Change]) {
+        env.facts.job.wrote(changes.len());
+        env.facts.state.activity.wrote(self.layout.table.id.0, changes);
+        if env.settings.derived().refreshes_statistics {
+            env.facts.state.statistics.wrote(&self.layout.table, changes);
+        }
     }
 
     /// Reads in one wave the keys and parents that the checks will ask for one after the other. Those that need locks are left to them.
@@ -194,20 +202,15 @@ impl Store<'_> {
         for index in layout.indexes() {
             let (first, is_checked) = (claims.len(), layout.checks_keys(index));
             for (place, change) in changes.iter().enumerate() {
-                if let Some(old) = change.before() {
+                if change.before().is_some() {
                     interrupt::turn(8).await?;
-                    if change.after().is_some_and(|new| layout.has_same_keys(index, old, new)) {
-                        continue;
-                    }
-                    if layout.set_keys(&mut before, index, old) {
-                        let has_entry = change.after().is_some_and(|new| layout.set_keys(&mut after, index, new));
-                        if has_entry && before.0 == after.0 {
-                            continue;
-                        }
-                        if writes.push(txn, &before.0, None) {
-                            writes.flush(txn).await?;
-                        }
-                    }
+                }
+                let entry = layout.old_entry(index, change, &mut before, &mut after);
+                if entry == OldEntry::Stays {
+                    continue;
+                }
+                if entry == OldEntry::Goes && writes.push(txn, &before.0, None) {
+                    writes.flush(txn).await?;
                 }
                 let key = change.after().filter(|_| is_checked).and_then(|new| layout.index(index).unique_key(new));
                 claims.extend(key.map(|key| (Claim { change: place, index }, key)));
@@ -235,23 +238,17 @@ impl Store<'_> {
             let (txn, client) = (&mut *context.txn, context.client);
             let mut wide = WideRows::default();
             for change in changes {
-                let Some(new) = change.after() else { continue };
-                interrupt::turn(8).await?;
-                let old = change.before().filter(|_| index.is_some());
-                if old.is_some_and(|old| layout.has_same_keys(index, old, new))
-                    || !layout.set_pair(&mut after, index, new)
-                {
+                if change.after().is_none() {
                     continue;
                 }
-                if index.is_none() && (client.is_too_wide(after.1.len()) || new.iter().any(row::is_unread)) {
+                interrupt::turn(8).await?;
+                let entry = layout.new_entry(client, index, change, &mut before, &mut after)?;
+                if entry == NewEntry::Wide {
                     wide.push(change, std::mem::take(&mut after));
                     if wide.bytes > BATCH_BYTES {
                         boxed(|| wide.write(txn, client, layout)).await?;
                     }
-                    continue;
-                }
-                let is_there = old.is_some_and(|old| layout.set_keys(&mut before, index, old)) && before == after;
-                if !is_there && writes.push(txn, &after.0, Some(&after.1)) {
+                } else if entry == NewEntry::Plain && writes.push(txn, &after.0, Some(&after.1)) {
                     writes.flush(txn).await?;
                 }
             }

@@ -36,9 +36,23 @@ fn lock_of(txn: &Transaction) -> Option<(LockMode, LockWait)> {
     waits(txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait))
 }
 
+/// The lock on a key that a row is to get.
+fn lock_of_new_key(txn: &Transaction) -> Option<(LockMode, LockWait)> {
+    lock_of(txn).filter(|_| txn.has_room_for_locks())
+}
+
+/// [`is_taken`] as a plain call: whether the key is seen to be free without waiting.
+pub fn is_free_now(txn: &mut Transaction, key: &[u8]) -> bool {
+    let found = match lock_of_new_key(txn) {
+        Some(lock) => txn.inserter().get_now(key, Some(lock), &None),
+        None => txn.get_now(key, None, &None),
+    };
+    matches!(found, Ok(Some(None)))
+}
+
 /// Whether one whole key is taken; see [`read_keys`].
 pub async fn is_taken(txn: &mut Transaction, key: &[u8]) -> Result<bool> {
-    let Some(lock) = lock_of(txn).filter(|_| txn.has_room_for_locks()) else {
+    let Some(lock) = lock_of_new_key(txn) else {
         return Ok(txn.get(key, None).await?.is_some());
     };
     let found = txn.inserter().get(key, Some(lock)).await;
@@ -54,7 +68,7 @@ pub async fn is_taken(txn: &mut Transaction, key: &[u8]) -> Result<bool> {
 
 /// Like [`read_keys`], for a statement that fails if one of the keys is taken. It need not start again to do so.
 pub async fn read_new_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
-    let lock = lock_of(txn).filter(|_| txn.has_room_for_locks());
+    let lock = lock_of_new_key(txn);
     let found = read_keys_with(txn, keys, lock).await;
     if txn.has_firm_locks() && found.as_ref().is_err_and(wants_restart) {
         let keys = Vec::from_iter(keys.iter().map(|unique| unique.key.clone()));

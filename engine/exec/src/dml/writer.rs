@@ -7,7 +7,7 @@
 //!                       tables ─► events, in the order of the rows
 //! ```
 //! A plain table has nothing to route, and a view nothing to store. Admitted rows are batched until code that may read
-//! them is about to run.
+//! them is about to run. The row of a plan for one key first tries the same steps without waiting (`single.rs`).
 //!
 //! Invariant: the caller's changes stay in the columns of the table that it names; a partition gets copies, unless it is the
 //! statement's only one and has the same columns.
@@ -17,6 +17,7 @@ use super::check_option::Conditions;
 use super::events::Half;
 use super::large_values::refusal;
 use super::partition::{self, Routed};
+use super::single::SingleWriter;
 use super::store::Store;
 use super::{Row, TableLayout, cascade, record, trigger};
 use crate::change::Change;
@@ -76,6 +77,12 @@ impl<'r> TableWriter<'r> {
     pub async fn apply(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
         self.skipped.clear();
         self.first = 0;
+        if let [change] = changes
+            && is_worth_single_try(context, change)
+            && SingleWriter::of(context).is_some_and(|writer| writer.apply(context, change).is_some())
+        {
+            return Ok(());
+        }
         let (since, mut end, mut refusal) = (context.txn.snapshot(), 0, None);
         while end < changes.len() && refusal.is_none() {
             match self.admit(context, changes, end, since).await {
@@ -290,6 +297,12 @@ impl<'r> TableWriter<'r> {
         }
         Ok(())
     }
+}
+
+/// Whether the change is that of a plan for one key whose operators have run for the sake of its source. The fused operator gives up
+/// a repeatable INSERT only because of its write.
+fn is_worth_single_try(context: &Context<'_>, change: &Change) -> bool {
+    context.program.point.as_ref().is_some_and(|point| !point.is_repeatable || change.before().is_some())
 }
 
 /// Whether partitions get copies of the changes.

@@ -56,6 +56,7 @@ pub use column::Suitability;
 pub use join::hash::{Hashed, Table, table};
 pub use scan::ScanOperator;
 pub use scan::reduced::{Evaluation, next_piece};
+pub use scan::single::{KeyRead, allows_row, read_key};
 pub use scan::uses::adapt_scans;
 pub use sort::{SORTED, compare_keys, sorted};
 pub use spool::Spool;
@@ -300,7 +301,7 @@ impl BatchSize {
 
 /// Yields now and then where time stands still while a statement computes, as in a simulation. Elsewhere `Pull` yields
 /// by the clock.
-async fn give_way() {
+pub async fn give_way() {
     tokio::task::coop::consume_budget().await;
 }
 

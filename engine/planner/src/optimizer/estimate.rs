@@ -90,11 +90,12 @@ impl Estimator {
         }
     }
 
-    pub(super) fn into_choices(self, rules: RuleSet) -> Choices {
+    pub(super) fn into_choices(self, rules: RuleSet, allows_point: bool) -> Choices {
         let (scans, chooses) = (self.scans.get(), self.chooses.get());
         let tables = self.tables.into_inner().into_values().filter(|_| scans);
         Choices {
             rules,
+            allows_point,
             tables: tables.map(|(table, epoch, _)| (table, epoch)).collect(),
             confirmed: self.version.into(),
             varying: if scans && chooses { self.varying.into_inner() } else { Vec::new() },

@@ -19,7 +19,7 @@
 //! `estimate` derives row counts from statistics, and `plan::cost` time from row counts. A table without statistics counts as
 //! `cost::TABLE_ROWS` rows, of which each fixed key column leaves a tenth, so point access and long key prefixes win.
 //!
-//! Each step that is not needed for a correct answer is a [`Rule`](crate::plan::choices::Rule): it asks
+//! Each step that is not needed for a correct answer is a [`Rule`]: it asks
 //! `Planner::allows`, and reports to `Planner::fire`. [`Options`] turn one or all of them off, which distinguishes a
 //! wrong or slow plan from a wrong query.
 //!
@@ -49,7 +49,7 @@ mod tids;
 mod window;
 
 use crate::plan::bound::{Bound, BoundStatement};
-use crate::plan::choices::RuleSet;
+use crate::plan::choices::{Rule, RuleSet};
 use crate::plan::logical::{Query, Rel};
 use crate::plan::rules::{ViewCondition, WriteRules};
 use crate::plan::{CopyFrom, CopyTo, Ddl, Need, Node, Plan, PlanBody};
@@ -132,7 +132,8 @@ pub(crate) fn optimize(
     planner.count_uses(&bound);
     let body = planner.body(bound)?;
     let wants_values = planner.indexes.wants_values;
-    let choices = std::sync::Arc::new(std::mem::take(&mut planner.estimator).into_choices(planner.fired));
+    let allows_point = planner.allows(Rule::PointPlan);
+    let choices = std::sync::Arc::new(std::mem::take(&mut planner.estimator).into_choices(planner.fired, allows_point));
     let (init, ctes) = planner.finish();
     Ok(Plan {
         body,

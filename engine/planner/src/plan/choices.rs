@@ -59,6 +59,8 @@ rules! {
     OrRestrictions = "or_restrictions",
     /// The first table of a join gives the wanted order.
     OrderedJoin = "ordered_join",
+    /// A statement on one row, by a unique key, runs as one fused operator.
+    PointPlan = "point_plan",
     /// The tables of a view or subquery in FROM take part in the join around it.
     PullUp = "pull_up",
     /// `row_number() <= n` limits the rows below the window.
@@ -127,6 +129,8 @@ pub(crate) enum Varying {
 pub struct Choices {
     /// The rules that fired.
     pub rules: RuleSet,
+    /// Whether [`Rule::PointPlan`] is on. It applies to the finished plan: see [`Plan::point`](super::Plan::point).
+    pub(crate) allows_point: bool,
     /// The tables whose statistics were asked for, with their epochs; none if only unique keys are read.
     pub tables: Vec<(Arc<Table>, u64)>,
     /// The version of the source at which these epochs were last seen.

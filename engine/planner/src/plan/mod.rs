@@ -20,7 +20,8 @@
 //!   their properties       equality.rs, implication.rs, safety.rs, volatility.rs
 //!   changes                dml.rs, rules.rs, partition.rs, ddl.rs, domain.rs, routine.rs
 //!   access                 needs.rs (privileges), security.rs (policies)
-//!   about a plan           choices.rs (rules and statistics), cost.rs, narrow.rs (its copies for single partitions), explain/
+//!   about a plan           choices.rs (rules and statistics), cost.rs, narrow.rs (its copies for single partitions), explain/,
+//!                          point.rs (whether it is a plan for one key)
 //! ```
 //!
 //! Invariant: expressions in a plan contain no subqueries and no names; every cast is explicit.
@@ -50,6 +51,7 @@ pub mod needs;
 pub mod node;
 mod operator;
 pub mod partition;
+pub mod point;
 mod routine;
 pub mod rules;
 pub(crate) mod safety;

@@ -281,6 +281,11 @@ impl Needs {
         self.secured.iter().find(|secured| secured.policies.is_some()).map_or(Ok(()), |it| Err(it.refusal(view)))
     }
 
+    /// Whether the plan applies policies.
+    pub fn has_policies(&self) -> bool {
+        self.secured.iter().any(|secured| secured.policies.is_some())
+    }
+
     fn check_secured(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
         if self.suits(view, actor) {
             Ok(())

@@ -57,6 +57,15 @@ impl WriteRules {
         self.all_triggers().any(|triggers| triggers.precede_rows())
     }
 
+    /// The rules of the table that stores all rows of the statement, in the same columns: these, or those of a
+    /// [direct](super::partition::Routing::is_direct) partition.
+    pub fn of_sole_store(&self) -> Option<&WriteRules> {
+        match &self.routing {
+            Some(routing) => routing.is_direct.then(|| &routing.leaves[0].rules),
+            None => Some(self),
+        }
+    }
+
     /// The rules of a table without checks, foreign keys and computed indexes.
     pub fn of_plain(table: Arc<Table>) -> WriteRules {
         WriteRules {

@@ -69,12 +69,30 @@ impl<'a> RowWriter<'a> {
         self.head(id, NULL);
     }
 
+    /// Adds a column as `from` has it, if it does. Ids must ascend.
+    ///
+    /// # Errors
+    /// XX001 if `from` is damaged.
+    pub fn copy(&mut self, id: u32, from: &mut EncodedRow<'_>) -> Result<()> {
+        if let Some((class, payload)) = from.column(id)? {
+            self.head(id, class);
+            self.out.extend_from_slice(payload);
+        }
+        Ok(())
+    }
+
     #[inline]
     pub(super) fn head(&mut self, id: u32, class: u8) {
         assert!(id >= self.next, "the columns of a row are written in ascending order of their ids");
         put_varint(u64::from(id - self.next) << 3 | u64::from(class), self.out);
         self.next = id + 1;
     }
+}
+
+/// Whether a stored row holds all its values itself, rather than references to large ones.
+#[inline]
+pub fn is_plain(row: &[u8]) -> bool {
+    matches!(row, [VERSION, ..])
 }
 
 /// Appends a row of columns, given in ascending order of their ids.
@@ -282,7 +300,7 @@ pub fn same_columns(one: &[u8], other: &[u8], ids: &[u32]) -> Result<bool> {
     if !matches!((one, other), ([VERSION, ..], [VERSION, ..])) {
         return super::wide::same_in_envelopes(one, other, ids);
     }
-    let (mut one, mut other) = (Encoded::new(one)?, Encoded::new(other)?);
+    let (mut one, mut other) = (EncodedRow::new(one)?, EncodedRow::new(other)?);
     for id in ids {
         if one.column(*id)? != other.column(*id)? {
             return Ok(false);
@@ -292,7 +310,7 @@ pub fn same_columns(one: &[u8], other: &[u8], ids: &[u32]) -> Result<bool> {
 }
 
 /// A row whose columns are looked at as bytes.
-struct Encoded<'a> {
+pub struct EncodedRow<'a> {
     cursor: Cursor<'a>,
     next: u64,
     /// The column that was passed last.
@@ -300,13 +318,14 @@ struct Encoded<'a> {
     class: u8,
 }
 
-impl<'a> Encoded<'a> {
-    fn new(bytes: &'a [u8]) -> Result<Encoded<'a>> {
+impl<'a> EncodedRow<'a> {
+    /// XX001 if the bytes are no [plain](is_plain) row.
+    pub fn new(bytes: &'a [u8]) -> Result<EncodedRow<'a>> {
         let mut cursor = Cursor(bytes);
         if cursor.byte()? != VERSION {
             return Err(damaged());
         }
-        Ok(Encoded { cursor, next: 0, last: None, class: NULL })
+        Ok(EncodedRow { cursor, next: 0, last: None, class: NULL })
     }
 
     /// Class and payload of a column; ids must ascend from call to call.

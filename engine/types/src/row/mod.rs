@@ -21,7 +21,7 @@ mod key_number;
 mod table_key;
 mod wide;
 
-pub use codec::{RowWriter, decode_row, encode_row, is_readable_as, same_columns};
+pub use codec::{EncodedRow, RowWriter, decode_row, encode_row, is_plain, is_readable_as, same_columns};
 pub use compare::RowCompare;
 pub use field::{Field, locate_fields, locate_in_rows};
 pub use key::{decode_key, encode_key, encode_key_with, has_shapes, is_exact_in_key, skip_key};

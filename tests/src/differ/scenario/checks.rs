@@ -80,7 +80,16 @@ impl Player<'_> {
             Check::Reorder => self.reorder(argument).await,
             Check::Vectors => self.vectors(argument).await,
             Check::Stream => self.stream(argument).await,
+            Check::RulesOff => self.switch_rules_off(argument).await,
         }
+    }
+
+    async fn switch_rules_off(&self, rules: &str) -> Result<(), Stop> {
+        let set = format!("SET optimizer_rules_off = '{}'", rules.replace('\'', "''"));
+        for pair in self.sessions.iter().chain([&self.observer]) {
+            pair.quorate.rows(&set).await?;
+        }
+        Ok(())
     }
 
     /// The permanent relations of PostgreSQL's side that meet a condition.

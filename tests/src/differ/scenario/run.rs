@@ -37,6 +37,8 @@ pub struct Run<'a> {
     pub vectors: bool,
     /// Whether logical replication is compared. A story then ends before its checks of Quorate alone.
     pub stream: bool,
+    /// The rules of the optimizer that Quorate leaves out. With `None`, every fourth seed plays without `point_plan`.
+    pub rules_off: Option<String>,
     pub report: Report,
 }
 
@@ -97,6 +99,12 @@ impl Run<'_> {
         player: &mut Player<'_>,
         steps: &mut Vec<Step>,
     ) -> Result<(), Stop> {
+        let rules_off = self.rules_off.as_deref().unwrap_or(if seed % 4 == 3 { "point_plan" } else { "" });
+        if !rules_off.is_empty() {
+            let step = Step::Check(Check::RulesOff, rules_off.to_owned());
+            steps.push(step.clone());
+            player.play(&step).await?;
+        }
         let mut next_stream = 0;
         while let Some(step) = author.step() {
             if self.stream {
@@ -203,8 +211,7 @@ impl Run<'_> {
         // Replays need only the check that has failed. Without the others, a story that differs only now and then may
         // pass.
         let last = outcome.steps.len() - 1;
-        let only_compares =
-            |step: &Step| matches!(step, Step::Check(check, _) if !matches!(check, Check::Vectors | Check::Stream));
+        let only_compares = |step: &Step| matches!(step, Step::Check(check, _) if !matches!(check, Check::Vectors | Check::Stream | Check::RulesOff));
         let needed = outcome.steps.iter().enumerate().filter(|(at, step)| *at == last || !only_compares(step));
         let steps: Vec<Step> = needed.map(|(_, step)| step.clone()).collect();
         let found = match self.differs(&steps, &outline).await? {

@@ -35,9 +35,11 @@ pub enum Check {
     Vectors,
     /// Both sides have sent the same by logical replication. The argument is the seed of the next publications.
     Stream,
+    /// Compares nothing: Quorate's sessions switch off the rules of the optimizer that the argument lists.
+    RulesOff,
 }
 
-const CHECKS: [(&str, Check); 11] = [
+const CHECKS: [(&str, Check); 12] = [
     ("rows", Check::Rows),
     ("views", Check::Views),
     ("consistency", Check::Consistency),
@@ -49,6 +51,7 @@ const CHECKS: [(&str, Check); 11] = [
     ("reorder", Check::Reorder),
     ("vectors", Check::Vectors),
     ("stream", Check::Stream),
+    ("rules-off", Check::RulesOff),
 ];
 
 /// One step of a story.

@@ -1,7 +1,7 @@
 //! Scans: the rows of a table, read through one of its indexes.
 //!
 //! ```text
-//!   point, primary      get                       one request
+//!   point, primary      get                       one request; a plain call in a plan for one key (single.rs)
 //!   points              get_part                  one request per range (points.rs)
 //!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
@@ -24,6 +24,7 @@ pub(super) mod nearest;
 pub(super) mod points;
 pub(super) mod reduced;
 mod sieve;
+pub(super) mod single;
 mod skip;
 mod spans;
 pub(super) mod uses;

@@ -101,7 +101,7 @@ async fn lock_first(
 }
 
 /// Whether the transaction consists of one scan, so that its end releases the locks at once.
-fn is_last_read(context: &Context<'_>) -> bool {
+pub fn is_last_read(context: &Context<'_>) -> bool {
     let (env, program) = (&*context.env, context.program);
     let is_one_scan = program.init.is_empty()
         && program.ctes.is_empty()

@@ -16,6 +16,7 @@ mod estimate;
 pub(super) mod show;
 mod structured;
 
+use super::choices::Rule;
 use super::fragment::{Fragment, Grouping};
 use super::{Ddl, Delete, Expr, Insert, Node, NodeKind, Plan, PlanBody, Scan, SortKey, Update};
 use crate::parser::{ExplainFormat, ExplainOptions};
@@ -87,7 +88,9 @@ impl Explanation {
             let own = entries.iter().skip(1).take_while(|entry| entry.depth > 0).count();
             entries.iter_mut().skip(1 + own).for_each(|entry| entry.depth += 1);
         }
-        let rules = plan.choices.rules.names();
+        // The fused operator changes nothing else in the text, and tools that compare plans need not see it.
+        let is_point = options.verbose && plan.room.provide(|| plan.point()).is_some();
+        let rules = if is_point { plan.choices.rules.with(Rule::PointPlan) } else { plan.choices.rules }.names();
         let rules = (!rules.is_empty() && !options.no_costs).then(|| ("Rules", rules.join(", ")));
         Explanation { options, entries, totals: Vec::from_iter(rules) }
     }

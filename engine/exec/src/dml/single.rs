@@ -1,0 +1,161 @@
+//! `SingleWriter`: the steps of `writer.rs` and `store.rs` as plain calls, for the one row of a plan for one key (`point.rs`).
+//!
+//! ```text
+//!   check   generated columns ─► NOT NULL, CHECK ─► values of index expressions ─► unique keys are free ─► parents exist
+//!   write   the row ─► its index entries
+//! ```
+//! Both return `None` to decline: for a violation, a read that must wait, or a row with large values. The
+//! [`TableWriter`](super::TableWriter) then takes the same change through its steps, and makes the error or waits.
+//!
+//! Invariant: a step that declines leaves no write and no event.
+
+use super::layout::{NewEntry, OldEntry, Pair};
+use super::store::Store;
+use super::unique::is_free_now;
+use super::{foreign_key, partition, record, refuse_newer_values};
+use crate::change::Change;
+use crate::eval::{Context, Env};
+use crate::keys::IndexLayout;
+use quorate_planner::plan::{PlanBody, WriteRules};
+use quorate_types::Value;
+
+/// The most bytes that a buffer keeps for the next statement.
+const KEPT_BYTES: usize = 16 << 10;
+
+/// The buffers of a [`SingleWriter`].
+#[derive(Debug, Default)]
+pub struct Pairs {
+    /// The row in the primary index.
+    row: Pair,
+    /// Its old and new entry in a secondary one.
+    entries: [Pair; 2],
+}
+
+impl Pairs {
+    /// Frees the buffers that a wide row has grown.
+    pub fn limit_size(&mut self) {
+        let [before, after] = &mut self.entries;
+        for pair in [&mut self.row, before, after] {
+            if pair.0.capacity() + pair.1.capacity() > KEPT_BYTES {
+                *pair = Pair::default();
+            }
+        }
+    }
+}
+
+/// Writes one change of the table that a plan for one key names.
+pub struct SingleWriter<'p> {
+    /// The rules of that table. Those of `store` differ if it is partitioned.
+    rules: &'p WriteRules,
+    store: Store<'p>,
+    /// The primary index of the parent, for each foreign key of `store`.
+    parents: &'p [IndexLayout],
+}
+
+impl<'p> SingleWriter<'p> {
+    /// The writer of the running statement, unless its write needs more than these steps.
+    pub fn of(context: &Context<'p>) -> Option<SingleWriter<'p>> {
+        let (program, env) = (context.program, &*context.env);
+        let (rules, parents) = (rules_of(&program.plan.body)?, program.point.as_ref()?.parents.as_slice());
+        let store = partition::store(program.target.as_deref()?, rules, 0);
+        let is_special = env.nesting.retries_steps || env.profile.is_some() || env.settings.derived().is_replica;
+        (!is_special && !record::is_recorded(context, store.layout)).then_some(SingleWriter { rules, store, parents })
+    }
+
+    /// The layouts that the writer of a plan needs to look up parents.
+    pub fn parents_of(body: &PlanBody) -> Vec<IndexLayout> {
+        let links = rules_of(body).and_then(WriteRules::of_sole_store).into_iter().flat_map(|it| &it.foreign_keys);
+        links.map(|link| IndexLayout::new(&link.parent, &link.parent_index)).collect()
+    }
+
+    /// Takes a change through both steps. If it declines, the change is as good as before.
+    pub(super) fn apply(&self, context: &mut Context<'_>, change: &mut Change) -> Option<()> {
+        let mut pairs = Pairs { row: super::layout::spare_pair(), entries: Default::default() };
+        let done = self.check(context, change, &mut pairs).and_then(|()| self.write(context, change, &mut pairs));
+        change.truncate(self.store.layout.table.columns.len());
+        done
+    }
+
+    /// Completes a change and checks it against all constraints. Leaves its pair of the primary index in `pairs`.
+    pub fn check(&self, context: &mut Context<'_>, change: &mut Change, pairs: &mut Pairs) -> Option<()> {
+        // Spares a wide row a second encoding.
+        if context.client.is_too_wide(change.row().iter().map(Value::heap_size).sum()) {
+            return None;
+        }
+        partition::route(context.env, self.rules, change).ok()?;
+        self.check_row(context.env, change)?;
+        let (layout, Pairs { row, entries: [before, after] }) = (self.store.layout, pairs);
+        refuse_newer_values(context.client, &layout.table, std::iter::once(change.row().as_slice())).ok()?;
+        let Some(new) = change.after() else { return layout.set_keys(row, None, change.row()).then_some(()) };
+        if layout.new_entry(context.client, None, change, before, row).ok()? != NewEntry::Plain {
+            return None;
+        }
+        if change.before().is_none() && layout.checks_keys(None) && !is_free_now(context.txn, &row.0) {
+            return None;
+        }
+        for index in (0..layout.secondary.len()).map(Some).filter(|index| layout.checks_keys(*index)) {
+            if layout.old_entry(index, change, before, after) != OldEntry::Stays
+                && let Some(unique) = layout.index(index).unique_key(new)
+                && (unique.is_prefix || !is_free_now(context.txn, &unique.key))
+            {
+                return None;
+            }
+        }
+        let mut links = self.store.rules.foreign_keys.iter().zip(self.parents);
+        links.all(|(link, index)| foreign_key::has_parent_now(context.txn, link, index, change)).then_some(())
+    }
+
+    /// The steps that read no other row.
+    fn check_row(&self, env: &mut Env, change: &mut Change) -> Option<()> {
+        let Store { layout, rules, .. } = self.store;
+        if let Change::Insert(row) | Change::Update { new: row, .. } = change {
+            self.store.complete(env, row).ok()?;
+            self.store.check_columns(env, row).ok()?;
+            for check in &rules.checks {
+                if env.look(&check.condition, row).ok()?.as_bool() == Some(false) {
+                    return None;
+                }
+            }
+            if !rules.indexes.is_empty() {
+                layout.compute_new(env, rules, row).ok()?;
+            }
+        }
+        if let (Change::Update { old, .. } | Change::Delete(old), false) = (change, rules.indexes.is_empty()) {
+            layout.compute(env, &rules.indexes, old).ok()?;
+        }
+        Some(())
+    }
+
+    /// Writes a change that has passed [`SingleWriter::check`] with these `pairs`.
+    pub fn write(&self, context: &mut Context<'_>, change: &Change, pairs: &mut Pairs) -> Option<()> {
+        let (layout, Pairs { row, entries: [before, after] }) = (self.store.layout, pairs);
+        let (client, txn) = (context.client, &mut *context.txn);
+        let mark = txn.mark();
+        txn.write(&row.0, change.after().map(|_| row.1.as_slice()));
+        for index in (0..layout.secondary.len()).map(Some) {
+            if layout.old_entry(index, change, before, after) == OldEntry::Goes {
+                txn.write(&before.0, None);
+            }
+            // Only the primary index can fail here, or be wide.
+            if matches!(layout.new_entry(client, index, change, before, after), Ok(NewEntry::Plain)) {
+                txn.write(&after.0, Some(&after.1));
+            }
+        }
+        // The writes must spill, or exceed their limit.
+        if txn.needs_room() {
+            txn.rollback_to(mark);
+            return None;
+        }
+        self.store.count_written(context.env, std::slice::from_ref(change));
+        Some(())
+    }
+}
+
+fn rules_of(body: &PlanBody) -> Option<&WriteRules> {
+    match body {
+        PlanBody::Insert(insert) => Some(&insert.rules),
+        PlanBody::Update(update) => Some(&update.rules),
+        PlanBody::Delete(delete) => Some(&delete.rules),
+        _ => None,
+    }
+}

@@ -1,0 +1,183 @@
+//! The fused operator of a plan for one key ([`Plan::point`](quorate_planner::plan::Plan::point)): a plain call, without batches,
+//! operators or futures.
+//!
+//! ```text
+//!   SELECT   read the key ─► filter ─► project
+//!   UPDATE   read and lock the key ─► filter ─► SET ─┐
+//!   DELETE   read and lock the key ─► filter ────────┼─► checks, unique keys, parents ─► RETURNING ─► write
+//!   INSERT   VALUES ─────────────────────────────────┘
+//! ```
+//! It serves the common case alone, and *declines* wherever it would have to wait or to report an error. The plan's operators then
+//! run the statement from its start, so they make all waits and all errors.
+//!
+//! Invariant: a run that declines has written nothing, and has read and locked only what the operators will read and lock too.
+
+use crate::Row;
+use crate::change::Change;
+use crate::dml::{Pairs, SingleWriter};
+use crate::eval::operands::check_row;
+use crate::eval::{Context, Env};
+use crate::operator::{KeyRead, allows_row, read_key};
+use crate::program::{Program, Step, Tree};
+use quorate_planner::plan::{Expr, PlanBody, Scan};
+use quorate_txn::{Client, Transaction};
+use quorate_types::{Value, interrupt};
+use std::mem::take;
+
+/// Runs plans for one key. It keeps its buffers from one statement to the next.
+#[derive(Debug, Default)]
+pub struct PointRun {
+    key: Vec<u8>,
+    /// The row at the present step.
+    row: Row,
+    /// The row that the step makes of it.
+    next: Row,
+    pairs: Pairs,
+}
+
+/// The result of a [`PointRun`].
+#[derive(Debug)]
+pub struct PointOutcome<'r> {
+    /// The rows that were returned or changed: 0 or 1.
+    pub count: u64,
+    row: Option<&'r mut Row>,
+}
+
+impl PointOutcome<'_> {
+    /// The row of the query or of RETURNING. The caller may take its values, or swap it for another vector.
+    pub fn row(&mut self) -> Option<&mut Row> {
+        self.row.as_deref_mut()
+    }
+}
+
+/// An idle session must not hold the values.
+impl Drop for PointOutcome<'_> {
+    fn drop(&mut self) {
+        self.row.iter_mut().for_each(|row| row.clear());
+    }
+}
+
+impl PointRun {
+    /// Runs a whole statement, or declines with `None`; the caller then runs it as a [`Run`](crate::Run), for which `env` is still good, and
+    /// calls [`Run::skip_point`](crate::Run::skip_point).
+    ///
+    /// As before a `Run`, the caller has checked the rights and passed the gates, and watches for interrupts. Unlike a `Run`, this
+    /// never fails and leaves no [effects](crate::Effects).
+    pub fn run(
+        &mut self,
+        program: &Program,
+        env: &mut Env,
+        txn: &mut Transaction,
+        client: &Client,
+    ) -> Option<PointOutcome<'_>> {
+        if !program.is_point() || txn.is_deferred() || env.profile.is_some() || interrupt::spend(8).is_err() {
+            return None;
+        }
+        let done = self.run_steps(&mut Context { txn, client, env, ctes: &mut Vec::new(), program });
+        let has_row = done == Some(true) && program.plan.columns.is_some();
+        self.next.clear();
+        if !has_row {
+            self.row.clear();
+        }
+        self.pairs.limit_size();
+        Some(PointOutcome { count: u64::from(done?), row: has_row.then_some(&mut self.row) })
+    }
+
+    /// Returns whether there was a row.
+    fn run_steps(&mut self, context: &mut Context<'_>) -> Option<bool> {
+        let program = context.program;
+        let writer = if program.target.is_some() { Some(SingleWriter::of(context)?) } else { None };
+        let mut read = None;
+        let has_row = self.compute(program.source.as_deref()?, &mut read, context)?;
+        match (has_row, &writer) {
+            (true, Some(writer)) => self.change(writer, context)?,
+            (true, None) => check_row(&self.row).ok()?,
+            (false, _) => {}
+        }
+        if let Some((scan, read)) = read {
+            read.count(scan, context.env);
+        }
+        Some(has_row)
+    }
+
+    /// Sets `self.row` to the row of a tree, and `read` to the read that it took. Returns whether there is one.
+    fn compute<'t>(
+        &mut self,
+        tree: &'t Tree,
+        read: &mut Option<(&'t Scan, KeyRead)>,
+        context: &mut Context<'_>,
+    ) -> Option<bool> {
+        match &tree.step {
+            Step::Scan(scan, layout) => {
+                let done = read_key(scan, layout, &mut self.key, &mut self.row, context)?;
+                *read = Some((scan, done));
+                Some(done.has_row)
+            }
+            Step::Values(rows) => evaluate(context.env, rows.first()?, &[], &mut self.row).map(|()| true),
+            Step::Limit(limit, ..) if allows_row(limit.as_ref(), context.env) => {
+                self.compute(&tree.inputs[0], read, context)
+            }
+            Step::Project(exprs) => {
+                let has_row = self.compute(&tree.inputs[0], read, context)?;
+                if has_row {
+                    evaluate(context.env, exprs, &self.row, &mut self.next)?;
+                    std::mem::swap(&mut self.row, &mut self.next);
+                }
+                Some(has_row)
+            }
+            _ => None,
+        }
+    }
+
+    /// Inserts, updates or deletes `self.row`, and replaces it by the row of RETURNING.
+    fn change(&mut self, writer: &SingleWriter<'_>, context: &mut Context<'_>) -> Option<()> {
+        let program = context.program;
+        let (mut change, returning) = match &program.plan.body {
+            PlanBody::Insert(insert) => (Change::Insert(take(&mut self.row)), &insert.returning),
+            PlanBody::Delete(delete) => (Change::Delete(take(&mut self.row)), &delete.returning),
+            PlanBody::Update(update) => {
+                self.next.clone_from(&self.row);
+                for (place, expr) in &update.set {
+                    self.next[*place] = context.env.operands.around(|| context.env.eval(expr, &self.row)).ok()?;
+                }
+                (Change::Update { old: take(&mut self.row), new: take(&mut self.next) }, &update.returning)
+            }
+            _ => return None,
+        };
+        let done = self.apply(writer, &mut change, returning.as_deref(), context);
+        // The vectors of the change serve again, unless RETURNING has filled `self.row`.
+        match change {
+            Change::Update { old, new } if returning.is_none() => (self.row, self.next) = (old, new),
+            change if returning.is_none() => self.row = change.into_row(),
+            change => self.next = change.into_row(),
+        }
+        done
+    }
+
+    fn apply(
+        &mut self,
+        writer: &SingleWriter<'_>,
+        change: &mut Change,
+        returning: Option<&[Expr]>,
+        context: &mut Context<'_>,
+    ) -> Option<()> {
+        writer.check(context, change, &mut self.pairs)?;
+        if let Some(exprs) = returning {
+            evaluate(context.env, exprs, change.row(), &mut self.row)?;
+            check_row(&self.row).ok()?;
+        }
+        writer.write(context, change, &mut self.pairs)
+    }
+}
+
+/// Like [`Env::eval_all`], into a buffer.
+fn evaluate(env: &Env, exprs: &[Expr], row: &[Value], out: &mut Row) -> Option<()> {
+    out.clear();
+    out.reserve(exprs.len());
+    env.operands.around(|| {
+        for expr in exprs {
+            out.push(env.eval(expr, row).ok()?);
+        }
+        Some(())
+    })
+}
