@@ -4,7 +4,7 @@
 //!   any caller       queue a proposal ─► wake ─► the loop's thread: append, fsync, apply ─► wake ─► the caller goes on
 //!   a lent thread    queue a proposal ─► the caller takes the turn itself: append, fsync, apply ─► it goes on
 //! ```
-//! Each wake-up adds to the time of a lone commit. Events pass through one queue whoever takes the turn, so their order is
+//! Each wake-up adds to the time of a lone commit. Events pass through one queue whichever thread takes the turn, so their order is
 //! the same. A caller that finds a turn in progress wakes the loop's thread, and its proposal shares the next fsync.
 //!
 //! Invariant: each queued event is followed by a turn or a wake-up, at the latest when the poll that has queued it ends.

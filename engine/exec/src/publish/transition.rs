@@ -22,6 +22,7 @@ use quorate_planner::catalog::publication::Operation;
 use quorate_planner::catalog::{Column, Table, TableId};
 use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The rows that go and come between two catalogs.
 #[derive(Default)]
@@ -100,14 +101,17 @@ impl Transition {
                 whole.insert(*id);
             }
         }
-        let is_truncated_unseen = |old: &Table| {
-            let is_sent = before.members.contains_key(&old.id.0) || before.roots.contains_key(&old.id.0);
-            !is_sent
-                && (parents.contains(&old.id.0) || after.catalog.table(old.id).is_some_and(|it| is_truncated(old, it)))
+        let is_truncated_unseen = |old: &Arc<Table>| match old.partitioning {
+            // The consumer has a published one, also if only its partitions are sent.
+            Some(_) => parents.contains(&old.id.0) && !before.catalog.is_published(old),
+            None => {
+                let new = after.catalog.table(old.id);
+                !before.members.contains_key(&old.id.0) && new.is_some_and(|new| is_truncated(old, new))
+            }
         };
         // Each table that refers to one of the Truncate must be in it too, or be truncated and not published.
         loop {
-            let is_inside = |referrer: &Table| {
+            let is_inside = |referrer: &Arc<Table>| {
                 lineage(&before.catalog, referrer).any(|above| whole.contains(&above.id.0))
                     || is_truncated_unseen(referrer)
             };
@@ -214,7 +218,7 @@ fn is_reshaped(old: &Table, new: &Table) -> bool {
 }
 
 /// The tables with a foreign key to this one.
-fn referrers(member: &Member) -> impl Iterator<Item = &Table> {
+fn referrers(member: &Member) -> impl Iterator<Item = &Arc<Table>> {
     let references = lineage(&member.catalog, &member.table).flat_map(|table| &table.referenced_by);
-    references.filter_map(|reference| member.catalog.table(reference.child).map(|table| &**table))
+    references.filter_map(|reference| member.catalog.table(reference.child))
 }

@@ -21,7 +21,7 @@ impl Drop for Served {
     }
 }
 
-/// Runs each loop on a thread of its own. A node that `is_alone` has nobody to hand over to if its disk hangs, so blocking callers may
+/// Runs each loop on a thread of its own. A node that `is_alone` has no peer to hand over to if its disk hangs, so blocking callers may
 /// sync its log.
 pub(super) fn run_threads(
     id: NodeId,

@@ -146,15 +146,21 @@ async fn rows_that_a_schema_change_moves_are_sent() {
 }
 
 #[tokio::test]
-async fn a_truncation_that_reaches_a_partitioned_referrer_is_sent() {
-    let tables = "CREATE TABLE up (id int PRIMARY KEY);
-        CREATE TABLE down (id int PRIMARY KEY REFERENCES up) PARTITION BY LIST (id);
-        CREATE PUBLICATION p FOR TABLE up, down";
+async fn a_truncate_names_each_published_referrer_or_is_sent_as_deletes() {
+    let schema = |published: &str| {
+        format!(
+            "CREATE TABLE up (id int PRIMARY KEY); INSERT INTO up VALUES (1);
+            CREATE TABLE down (id int PRIMARY KEY REFERENCES up) PARTITION BY LIST (id);
+            CREATE PUBLICATION p FOR TABLE {published}"
+        )
+    };
     let partition = "CREATE TABLE one PARTITION OF down FOR VALUES IN (1); TRUNCATE up CASCADE";
-    let steps = [("TRUNCATE up CASCADE", "T1"), ("TRUNCATE down", ""), (partition, "T2")];
-    expect(tables, &steps).await;
-    let steps = [("TRUNCATE up CASCADE", "T2"), ("TRUNCATE down", "T1"), (partition, "T2")];
-    expect(&format!("{tables} WITH (publish_via_partition_root)"), &steps).await;
+    let steps =
+        |[up, down, both]: [&'static str; 3]| [("TRUNCATE up CASCADE", up), ("TRUNCATE down", down), (partition, both)];
+    expect(&schema("up"), &steps(["T1", "", "T1"])).await;
+    expect(&schema("up, down WITH (publish_via_partition_root)"), &steps(["T2", "T1", "T2"])).await;
+    // PostgreSQL sends a Truncate without `down` here, which its own subscriber refuses.
+    expect(&schema("up, down"), &steps(["-1", "", "T1"])).await;
 }
 
 #[tokio::test]

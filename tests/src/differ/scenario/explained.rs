@@ -23,6 +23,8 @@ pub(super) const NOT_VALID: &str = "UNDO does not bring back a row that breaks a
 pub(super) const OLD_NAME_AS_ALIAS: &str = "stored SQL keeps the old name of a renamed relation as its alias";
 pub(super) const NO_IDENTITY: &str = "PostgreSQL refuses to change a published row that has no replica identity";
 pub(super) const MOVED_ROWS: &str = "Quorate's stream also has the rows that a schema change moves or converts";
+pub(super) const DELETES_FOR_TRUNCATE: &str =
+    "Quorate sends deletes in place of a Truncate that a subscriber would refuse";
 
 /// The statements that change definitions.
 const CHANGES: &[&str] = &["ALTER", "CREATE", "DROP", "TRUNCATE", "REINDEX", "REFRESH", "GRANT", "REVOKE", "COMMENT"];

@@ -3,7 +3,8 @@
 //! SQL leaves the order of a statement's rows open. So each statement that may write is followed by an insert into a table of marks,
 //! and the messages between two marks are compared by row: only those with one key must keep their order.
 //!
-//! Quorate may send more only where the manual says that a schema change moves rows.
+//! Quorate may send more only where the manual says that a schema change moves rows, and less only where a subscriber would
+//! refuse a Truncate.
 
 use super::connection::place;
 use super::explained;
@@ -54,12 +55,21 @@ const TABLES: &str = "SELECT oid::regclass, relkind, \
     FROM pg_class c WHERE oid >= 16384 AND relkind IN ('r', 'p') AND relpersistence = 'p' AND NOT relispartition \
     AND relname <> 'stream_mark' ORDER BY oid";
 
+/// The tables that a partitioned one refers to, directly or not. Without `publish_via_partition_root` a Truncate cannot name that
+/// one, so Quorate sends deletes for these.
+const REFERENCED: &str = "WITH RECURSIVE referenced (id) AS (\
+    SELECT confrelid FROM pg_constraint JOIN pg_class c ON c.oid = conrelid WHERE contype = 'f' AND relkind = 'p' \
+    UNION SELECT confrelid FROM pg_constraint JOIN referenced ON id = conrelid WHERE contype = 'f') \
+    SELECT nspname || '.' || relname FROM referenced JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace";
+
 /// The slots of both sides, and the statements since they were made.
 pub(super) struct Streams {
     /// PostgreSQL's, then Quorate's.
     consumers: [Client; 2],
     slot: String,
     command: String,
+    /// The answer to [`REFERENCED`] at each mark after a TRUNCATE.
+    referenced: BTreeMap<usize, Vec<String>>,
     /// For each mark, the statements since the one before.
     marks: Vec<String>,
     /// The number of the story's successful statements that have a mark.
@@ -128,7 +138,8 @@ impl Player<'_> {
         let open = async |server| open_slot(server, self.prefix, &slot).await;
         let consumers = [open(&self.servers.postgres).await?, open(node).await?];
         let marks = vec![publications.join("; ")];
-        self.streams = Some(Streams { consumers, slot, command, marks, marked: self.record.succeeded.len() });
+        let (referenced, marked) = (BTreeMap::new(), self.record.succeeded.len());
+        self.streams = Some(Streams { consumers, slot, command, referenced, marks, marked });
         Ok(())
     }
 
@@ -159,6 +170,11 @@ impl Player<'_> {
         streams.marked = self.record.succeeded.len();
         let pair = session.map_or(&self.observer, |session| &self.sessions[session]);
         let (expected, actual) = futures::join!(pair.postgres.ask(&sql), pair.quorate.ask(&sql));
+        let mark = streams.marks.len() - 1;
+        let names_partitions = streams.marks[0].contains("publish_via_partition_root = false");
+        if names_partitions && streams.marks[mark].contains("TRUNCATE ") && expected.state().is_none() {
+            streams.referenced.insert(mark, pair.postgres.column(REFERENCED).await?);
+        }
         self.same("answer of a mark", expected, actual)
     }
 
@@ -177,6 +193,7 @@ impl Player<'_> {
 
     async fn compare_streams(&mut self, mut streams: Streams) -> Result<(), Stop> {
         let (marks, [postgres, quorate]) = (std::mem::take(&mut streams.marks), &mut streams.consumers);
+        let referenced = std::mem::take(&mut streams.referenced);
         let (command, last) = (&streams.command, marks.len() - 1);
         let (expected, actual) = futures::join!(read(postgres, command, last), read(quorate, command, last));
         streams.close().await;
@@ -189,8 +206,20 @@ impl Player<'_> {
         let order =
             |groups: &[Group]| Answer::lines([format!("{:?}", Vec::from_iter(groups.iter().map(|it| it.mark)))]);
         self.same("order of the marks", order(&expected), order(&actual))?;
-        let mut has_moved = false;
-        for (expected, mut actual) in expected.into_iter().zip(actual) {
+        let (mut has_moved, mut has_spared) = (false, false);
+        for (mut expected, mut actual) in expected.into_iter().zip(actual) {
+            let (before, tables) =
+                (expected.lines.len(), referenced.get(&expected.mark).map_or(&[][..], Vec::as_slice));
+            let is_sent = |line: &Line| actual.lines.iter().any(|sent| sent.text == line.text);
+            expected.lines.retain(|line| line.kind != 'T' || !tables.contains(&line.key) || is_sent(line));
+            if expected.lines.len() < before {
+                self.count(explained::DELETES_FOR_TRUNCATE);
+                has_spared = true;
+            }
+            if has_spared && expected.lines.iter().any(|line| line.kind == 'C') {
+                has_spared = false;
+                drop_surplus(&mut expected.lines, &actual.lines, &[]);
+            }
             let kinds = Vec::from_iter(MOVES_ROWS.iter().filter(|it| marks[actual.mark].contains(it.0)).map(|it| it.1));
             // The commit of moved rows may come many marks later.
             let commits = actual.lines.iter().any(|line| line.kind == 'C');
