@@ -185,7 +185,7 @@ impl Open {
         let all = self.transactions.lock();
         let named = oldest_first(&all).filter_map(|working| Some((working, working.at.as_ref()?))).take(MOST);
         let work =
-            |attempt, job: &Job| Work { attempt, session: job.session, statement: shown_statement(&job.statement) };
+            |attempt, job: &Job| Work { attempt, session: job.session, statement: shown_statement(&job.statement()) };
         named.flat_map(|(working, job)| working.attempts().map(move |attempt| work(attempt, job))).collect()
     }
 

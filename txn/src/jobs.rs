@@ -1,6 +1,6 @@
 //! The progress of a gateway's statements.
 //!
-//! A session creates a [`Job`] for each statement and registers it with its transaction. The job is listed while the
+//! A session registers a [`Job`] with its transaction, and restarts it for each statement. The job is listed while the
 //! transaction is open and a [`Running`] of it exists. Its counters are only for display.
 
 use crate::inspect::shown_statement;
@@ -9,25 +9,29 @@ use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
 use std::ops::Deref;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU32, AtomicU64};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// One statement of a session.
 #[derive(Debug)]
 pub struct Job {
     pub(crate) session: i32,
-    /// The text of the statement.
-    pub statement: Arc<str>,
     user: Arc<str>,
-    began: Instant,
     running: AtomicU32,
-    commit: OnceLock<Arc<Progress>>,
     rows_read: AtomicU64,
     rows_written: AtomicU64,
-    /// Locked only to copy the value.
-    stage: Mutex<Option<Stage>>,
+    /// Locked for one copy or change.
+    current: Mutex<Current>,
+}
+
+#[derive(Clone, Debug)]
+struct Current {
+    statement: Arc<str>,
+    began: Instant,
+    commit: Option<Arc<Progress>>,
+    stage: Option<Stage>,
 }
 
 /// A part of a job whose size is known.
@@ -74,8 +78,26 @@ pub struct JobStatus {
 impl Job {
     /// A job that does not run yet.
     pub fn new(session: i32, user: Arc<str>, statement: Arc<str>, began: Instant) -> Arc<Job> {
-        let (running, commit, rows_read, rows_written, stage) = Default::default();
-        Arc::new(Job { session, statement, user, began, running, commit, rows_read, rows_written, stage })
+        let (running, rows_read, rows_written) = Default::default();
+        let current = Mutex::new(Current { statement, began, commit: None, stage: None });
+        Arc::new(Job { session, user, running, rows_read, rows_written, current })
+    }
+
+    /// Whether a [`Running`] of it exists, as for a portal whose rows are not all fetched.
+    pub fn is_running(&self) -> bool {
+        self.running.load(Relaxed) > 0
+    }
+
+    /// Passes a job that is not running to the session's next statement.
+    pub fn restart(&self, statement: Arc<str>, began: Instant) {
+        *self.current.lock() = Current { statement, began, commit: None, stage: None };
+        self.rows_read.store(0, Relaxed);
+        self.rows_written.store(0, Relaxed);
+    }
+
+    /// The text of the statement.
+    pub fn statement(&self) -> Arc<str> {
+        self.current.lock().statement.clone()
     }
 
     /// Lists the job until the result is dropped.
@@ -86,7 +108,7 @@ impl Job {
 
     /// Like `run`, for the commit of the job's transaction.
     pub fn commit(self: &Arc<Self>, progress: Arc<Progress>) -> Running {
-        self.commit.get_or_init(|| progress);
+        self.current.lock().commit.get_or_insert(progress);
         self.run()
     }
 
@@ -102,12 +124,12 @@ impl Job {
 
     /// Notes how many ranges of how many a scan has finished; `None` when the scan is over.
     pub fn scans(&self, ranges: Option<(u64, u64)>) {
-        *self.stage.lock() = ranges.map(|(done, total)| Stage { unit: Unit::Ranges, done, total });
+        self.current.lock().stage = ranges.map(|(done, total)| Stage { unit: Unit::Ranges, done, total });
     }
 
     /// Notes how many of its writes the job has filed in a vector index; `None` when that is over.
     pub fn files(&self, writes: Option<(u64, u64)>) {
-        *self.stage.lock() = writes.map(|(done, total)| Stage { unit: Unit::Writes, done, total });
+        self.current.lock().stage = writes.map(|(done, total)| Stage { unit: Unit::Writes, done, total });
     }
 
     /// The rows that were written so far.
@@ -117,17 +139,18 @@ impl Job {
 
     /// The job's status; `None` if it is not running.
     pub(crate) fn status(&self, now: Instant) -> Option<JobStatus> {
-        (self.running.load(Relaxed) > 0).then(|| JobStatus {
+        let Current { statement, began, commit, stage } = self.is_running().then(|| self.current.lock().clone())?;
+        Some(JobStatus {
             session: self.session,
             user: self.user.to_string(),
-            statement: shown_statement(&self.statement),
-            elapsed: now.saturating_duration_since(self.began),
-            committing: self.commit.get().is_some(),
+            statement: shown_statement(&statement),
+            elapsed: now.saturating_duration_since(began),
+            committing: commit.is_some(),
             rows_read: self.rows_read.load(Relaxed),
             rows_written: self.rows_written.load(Relaxed),
-            stage: match self.commit.get() {
+            stage: match commit {
                 Some(commit) => commit.committed().map(|(done, total)| Stage { unit: Unit::Writes, done, total }),
-                None => *self.stage.lock(),
+                None => stage,
             },
         })
     }

@@ -26,6 +26,13 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<Tokens> {
             fn from_row(mut row: ::quorate::Row, map: &::quorate::ColumnMap) -> ::quorate::Result<Self> {
                 ::std::result::Result::Ok(#build)
             }
+
+            fn from_fields(
+                mut row: ::quorate::database::Fields<'_>,
+                map: &::quorate::ColumnMap,
+            ) -> ::quorate::Result<Self> {
+                ::std::result::Result::Ok(#build)
+            }
         }
     })
 }

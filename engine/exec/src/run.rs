@@ -27,10 +27,11 @@ pub enum Outcome {
 
 /// One execution.
 pub struct Run {
-    program: Arc<Program>,
-    env: Env,
-    ctes: Vec<Spool>,
     operator: Option<Operator>,
+    env: Box<Env>,
+    ctes: Vec<Spool>,
+    /// Dropped after the operators and events, so that the trees they share with it are freed where there is enough stack.
+    program: Arc<Program>,
     started: bool,
     /// Whether it first tries to do without its operators.
     is_point: bool,
@@ -40,7 +41,8 @@ pub struct Run {
 
 impl Run {
     /// An execution that has not begun.
-    pub fn new(program: Arc<Program>, mut env: Env) -> Run {
+    pub fn new(program: Arc<Program>, env: impl Into<Box<Env>>) -> Run {
+        let mut env: Box<Env> = env.into();
         env.nesting.calls = program.calls;
         env.nesting.plan = (program.calls != Calls::None || program.source.is_none() || program.target.is_some())
             .then(|| program.plan.clone());
@@ -60,6 +62,13 @@ impl Run {
     /// Declares that a [`PointRun`] has declined the statement, which spares it a second try.
     pub fn skip_point(&mut self) {
         self.is_point = false;
+    }
+
+    /// Ends the execution, and returns its environment, [cleared](Env::clear) for another.
+    pub fn into_env(mut self) -> Box<Env> {
+        self.operator = None;
+        self.env.clear();
+        self.env
     }
 
     /// The evaluation environment.
@@ -201,16 +210,6 @@ impl Run {
         let mut outcome = point.run(&self.program, &mut self.env, txn, client)?;
         (self.started, self.changed, self.returned) = (true, outcome.count, outcome.count);
         Some(outcome.row().map_or(Outcome::Done, |row| Outcome::Rows(vec![std::mem::take(row)])))
-    }
-}
-
-/// Drops the operators and events first, so that the trees they share with the program are freed with it, where there
-/// is enough stack.
-impl Drop for Run {
-    fn drop(&mut self) {
-        self.operator = None;
-        self.env.events = dml::Events::default();
-        self.ctes.clear();
     }
 }
 

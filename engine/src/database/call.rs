@@ -6,12 +6,13 @@
 //! [`Session`]: super::Session
 
 use super::from_row::FromRow;
-use super::line::{Inner, Line, Outcome};
-use super::params::Arguments;
+use super::line::{Inner, Line};
+use super::outcome::Outcome;
+use super::params::Params;
 use super::pool::Pool;
-use super::row::Row;
 use super::rows::Rows;
-use crate::error::{Error, ErrorKind, Result, SqlState};
+use super::statement::Source;
+use crate::error::{Error, Result, SqlState};
 use crate::session::TransactionStatus;
 use std::pin::pin;
 use std::sync::Arc;
@@ -36,15 +37,36 @@ impl Call {
         Ok(inner)
     }
 
-    /// Runs a statement to its end.
-    #[crate::boxed]
-    pub(super) async fn run(self, sql: &str, arguments: Arguments) -> Result<Outcome> {
-        let mut inner = self.lock(sql).await?;
-        let outcome = self.line.watch.run(pin!(inner.run(sql, arguments))).await;
-        let checked = if self.home.is_some() { check_pooled(&inner, outcome) } else { outcome };
+    /// Runs a statement to its end, and returns what `read` makes of its result.
+    pub(super) async fn run<T>(
+        self,
+        source: Source<'_>,
+        params: impl Params,
+        read: fn(&mut Outcome) -> Result<T>,
+    ) -> Result<T> {
+        let mut inner = self.lock(source.sql).await?;
+        inner.arguments.set(params);
+        let ran = inner.run(&self.line.watch, source).await;
+        let result = ran.and_then(|()| self.check_pooled(&inner)).and_then(|()| read(&mut inner.outcome));
+        inner.forget_outcome();
         drop(inner);
         self.end();
-        checked
+        result
+    }
+
+    /// Refuses statements that change their session on a pooled line, since the next call may get another line.
+    fn check_pooled(&self, inner: &Inner) -> Result<()> {
+        if self.home.is_some() && inner.status() != TransactionStatus::Idle {
+            return Err(open_block());
+        }
+        if self.home.is_some() && inner.is_touched() {
+            let hint = "Use Database::session, whose calls share one session.";
+            return Err(Error::unsupported(
+                "this statement changes a session, and calls on a database share none",
+                hint,
+            ));
+        }
+        Ok(())
     }
 
     /// Runs a text with any number of statements.
@@ -59,9 +81,10 @@ impl Call {
     }
 
     /// Starts a statement whose rows come later.
-    pub(super) async fn stream<T: FromRow>(self, sql: &str, arguments: Arguments) -> Result<Rows<T>> {
-        let mut inner = self.lock(sql).await?;
-        let started = self.line.watch.run(pin!(inner.start(sql, arguments))).await;
+    pub(super) async fn stream<T: FromRow>(self, source: Source<'_>, params: impl Params) -> Result<Rows<T>> {
+        let mut inner = self.lock(source.sql).await?;
+        inner.arguments.set(params);
+        let started = inner.start(&self.line.watch, source).await;
         let context = started.as_ref().ok().and_then(|execution| inner.text_context(execution));
         drop(inner);
         match started {
@@ -92,53 +115,9 @@ fn begins_block(sql: &str) -> bool {
     word.eq_ignore_ascii_case("begin") || word.eq_ignore_ascii_case("start")
 }
 
-/// Refuses statements that change their session on a pooled line, since the next call may get another line.
-fn check_pooled(inner: &Inner, outcome: Result<Outcome>) -> Result<Outcome> {
-    if outcome.is_ok() && inner.status() != TransactionStatus::Idle {
-        return Err(open_block());
-    }
-    if outcome.is_ok() && inner.is_touched() {
-        let hint = "Use Database::session, whose calls share one session.";
-        return Err(Error::unsupported("this statement changes a session, and calls on a database share none", hint));
-    }
-    outcome
-}
-
 fn open_block() -> Error {
     let hint = "Use Database::transaction or Database::begin.";
     Error::unsupported("a transaction block cannot stay open after a call on a database", hint)
-}
-
-/// Reads all rows as `T`.
-pub(super) fn decode_all<T: FromRow>(outcome: Outcome) -> Result<Vec<T>> {
-    let columns = outcome.columns.ok_or_else(no_rows_at_all)?;
-    let map = T::resolve(&columns)?;
-    outcome
-        .rows
-        .into_iter()
-        .map(|values| T::from_row(Row::new(columns.clone(), values, outcome.context.clone()), &map))
-        .collect()
-}
-
-/// Reads the only row as `T`, if there is one.
-pub(super) fn decode_opt<T: FromRow>(mut outcome: Outcome) -> Result<Option<T>> {
-    let columns = outcome.columns.ok_or_else(no_rows_at_all)?;
-    if outcome.rows.len() > 1 {
-        let message = format!("the query returned {} rows, but one is wanted", outcome.rows.len());
-        return Err(Error::of_kind(ErrorKind::TooManyRows, message));
-    }
-    let Some(values) = outcome.rows.pop() else { return Ok(None) };
-    let map = T::resolve(&columns)?;
-    T::from_row(Row::new(columns, values, outcome.context), &map).map(Some)
-}
-
-/// The error for a query that returned no row where one is required.
-pub(super) fn no_row() -> Error {
-    Error::of_kind(ErrorKind::NoRows, "the query returned no rows")
-}
-
-fn no_rows_at_all() -> Error {
-    Error::of_kind(ErrorKind::NoRows, "the statement returns no rows; use execute")
 }
 
 /// The methods that run statements, for a type with `async fn call(&self) -> Result<Call>`.
@@ -150,9 +129,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The statement failed, or its parameters do not fit.
             pub async fn execute(&self, sql: impl ToStatement, params: impl Params) -> Result<u64> {
-                let arguments = Arguments::of(params);
-                let outcome = self.call().await?.run(sql.sql(), arguments).await?;
-                Ok(outcome.tag.affected())
+                self.call().await?.run(Source::of(&sql), params, |outcome| Ok(outcome.affected)).await
             }
 
             /// Starts a query whose rows are streamed. Dropping them cancels the query.
@@ -160,8 +137,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The query failed, its parameters do not fit, or its columns are not those of `T`.
             pub async fn query<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Rows<T>> {
-                let arguments = Arguments::of(params);
-                self.call().await?.stream(sql.sql(), arguments).await
+                self.call().await?.stream(Source::of(&sql), params).await
             }
 
             /// Runs a query and returns all of its rows.
@@ -169,8 +145,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// As for `query`; [`ErrorKind::Decode`](crate::error::ErrorKind::Decode) if a value does not fit.
             pub async fn query_all<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Vec<T>> {
-                let arguments = Arguments::of(params);
-                self.call().await?.run(sql.sql(), arguments).await.and_then(decode_all)
+                self.call().await?.run(Source::of(&sql), params, Outcome::all).await
             }
 
             /// Runs a query and returns its only row.
@@ -179,7 +154,7 @@ macro_rules! statement_methods {
             /// As for `query_all`; [`ErrorKind::NoRows`](crate::error::ErrorKind::NoRows),
             /// [`ErrorKind::TooManyRows`](crate::error::ErrorKind::TooManyRows).
             pub async fn query_one<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<T> {
-                self.query_opt(sql, params).await?.ok_or_else(no_row)
+                self.call().await?.run(Source::of(&sql), params, Outcome::one).await
             }
 
             /// Runs a query and returns its only row, if it has one.
@@ -187,8 +162,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// As for `query_all`; [`ErrorKind::TooManyRows`](crate::error::ErrorKind::TooManyRows).
             pub async fn query_opt<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Option<T>> {
-                let arguments = Arguments::of(params);
-                self.call().await?.run(sql.sql(), arguments).await.and_then(decode_opt)
+                self.call().await?.run(Source::of(&sql), params, Outcome::optional).await
             }
 
             /// Runs a text of several statements, without parameters, as one transaction unless it says otherwise.
@@ -200,7 +174,7 @@ macro_rules! statement_methods {
             }
 
             /// Parses and analyses a statement, to learn its parameters and columns and to find its errors early.
-            /// Running the plain text many times is just as fast, since each session prepares a text once
+            /// Running the plain text many times is nearly as fast, since each session prepares a text once
             /// automatically.
             ///
             /// # Errors
@@ -208,7 +182,7 @@ macro_rules! statement_methods {
             pub async fn prepare(&self, sql: &str) -> Result<Statement> {
                 let call = self.call().await?;
                 let numbered = super::named::Numbered::of(sql);
-                let prepared = call.line.lock().await?.prepare(&numbered.sql, &[]).await;
+                let prepared = call.line.lock().await?.prepare(&numbered.sql).await;
                 call.end();
                 prepared.map(|prepared| Statement::new(sql, prepared))
             }

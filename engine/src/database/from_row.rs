@@ -1,7 +1,7 @@
 //! Rows to Rust types: tuples, scalars, and structs by `#[derive(FromRow)]`.
 
 use super::from_value::FromValue;
-use super::row::{ColumnIndex, Row, no_column};
+use super::row::{ColumnIndex, Fields, Row, no_column};
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::ColumnDesc;
 use smallvec::SmallVec;
@@ -34,6 +34,7 @@ impl ColumnMap {
 
     /// The position in the result of the type's column `index`.
     #[must_use]
+    #[inline]
     pub fn position(&self, index: usize) -> usize {
         self.0.get(index).copied().unwrap_or(usize::MAX)
     }
@@ -55,6 +56,12 @@ pub trait FromRow: Sized {
     /// # Errors
     /// [`ErrorKind::Decode`] if a value does not fit its field.
     fn from_row(row: Row, map: &ColumnMap) -> Result<Self>;
+
+    /// Like [`FromRow::from_row`], without a [`Row`] being made.
+    #[doc(hidden)]
+    fn from_fields(fields: Fields<'_>, map: &ColumnMap) -> Result<Self> {
+        Self::from_row(fields.into_row(), map)
+    }
 }
 
 impl FromRow for Row {
@@ -73,7 +80,11 @@ impl<T: FromValue> FromRow for T {
     }
 
     fn from_row(mut row: Row, map: &ColumnMap) -> Result<T> {
-        row.take(map.position(0))
+        Self::from_fields(row.fields(), map)
+    }
+
+    fn from_fields(mut fields: Fields<'_>, map: &ColumnMap) -> Result<T> {
+        fields.take(map.position(0))
     }
 }
 
@@ -85,7 +96,11 @@ macro_rules! tuples {
             }
 
             fn from_row(mut row: Row, map: &ColumnMap) -> Result<Self> {
-                Ok(($(row.take::<$name>(map.position($index))?,)+))
+                Self::from_fields(row.fields(), map)
+            }
+
+            fn from_fields(mut fields: Fields<'_>, map: &ColumnMap) -> Result<Self> {
+                Ok(($(fields.take::<$name>(map.position($index))?,)+))
             }
         }
     )* };

@@ -94,6 +94,7 @@ macro_rules! integers {
         impl FromValue for $rust {
             const NAME: &'static str = stringify!($rust);
 
+            #[inline]
             fn from_value(value: Value) -> Option<$rust> {
                 $rust::try_from(integer(&value)?).ok()
             }
@@ -116,6 +117,7 @@ impl FromValue for u8 {
 }
 
 /// The value as an integer, if it is exactly one.
+#[inline]
 fn integer(value: &Value) -> Option<i128> {
     match value {
         Value::Numeric(number) => whole(number),

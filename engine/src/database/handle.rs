@@ -1,14 +1,15 @@
 //! [`Database`]: the entry point of the embedded API.
 
 use super::builder::Builder;
-use super::call::{Call, decode_all, decode_opt, no_row, statement_methods};
+use super::call::{Call, statement_methods};
 use super::from_row::FromRow;
-use super::params::{Arguments, Params};
+use super::outcome::Outcome;
+use super::params::Params;
 use super::pool::Pool;
 use super::retry::TxOptions;
 use super::rows::Rows;
 use super::session::Session;
-use super::statement::{Statement, ToStatement};
+use super::statement::{Source, Statement, ToStatement};
 use super::transaction::Transaction;
 use crate::error::Result;
 use crate::node::Node;

@@ -6,26 +6,27 @@
 //! Invariant: while `busy` is set and the lock is free, a call was cancelled halfway, and the line runs nothing more.
 
 mod copy;
+mod known;
 
 use super::named::Numbered;
 use super::nested::Watch;
+use super::outcome::Outcome;
 use super::params::{self, Arguments};
 use super::row::TextContext;
+use super::statement::Source;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{
     CancelHandle, ColumnDesc, CommandTag, CopyFormat, CopyRows, ExecuteMode, Execution, Gateway, Notice, Prepared,
-    ResultSink, Session, TransactionStatus, failed_transaction,
+    ResultSink, Session, Started, TransactionStatus, failed_transaction,
 };
-use crate::sql::types::{Type, TypeContext, Value};
-use ahash::RandomState;
+use crate::sql::types::{Type, TypeContext};
 use async_trait::async_trait;
-use lru::LruCache;
-use std::num::NonZeroUsize;
+use futures::future::{Either, ready};
+use known::{Known, Statements, type_hint};
+use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::{Mutex, MutexGuard};
 
-/// Maximum number of statements that a line keeps prepared.
-const KEEP_STATEMENTS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(255);
 /// Notices of batches that a session keeps until they are asked for; older ones are dropped.
 const KEEP_NOTICES: usize = 10_000;
 
@@ -41,9 +42,13 @@ pub(super) struct Line {
 
 pub(super) struct Inner {
     session: Session,
-    statements: LruCache<Arc<str>, Known, RandomState>,
-    /// Texts with named parameters.
-    numbered: LruCache<String, Arc<Numbered>, RandomState>,
+    statements: Statements,
+    /// The statement that runs, or ran last.
+    current: Option<Arc<Known>>,
+    /// The parameters of the next statement.
+    pub(super) arguments: Arguments,
+    /// The result of [`Inner::run`], until [`Inner::forget_outcome`].
+    pub(super) outcome: Outcome,
     /// The notices that batches have taken from the session.
     notices: Vec<Notice>,
     busy: bool,
@@ -51,19 +56,6 @@ pub(super) struct Inner {
     touched: bool,
     /// The reason why the transaction block cannot commit, or was rolled back; `None` while it can commit.
     failure: Option<Box<Failure>>,
-}
-
-/// A statement that the line has prepared.
-struct Known {
-    prepared: Arc<Prepared>,
-    /// The types of the values that it was prepared for, if its text leaves them open.
-    hints: Vec<Option<Type>>,
-}
-
-impl Known {
-    fn suits(&self, values: &[Value]) -> bool {
-        self.hints.iter().zip(values).all(|(hint, value)| value.is_null() || *hint == type_hint(value))
-    }
 }
 
 /// An error that a later COMMIT reports.
@@ -90,25 +82,17 @@ impl Failure {
     }
 }
 
-/// Everything that a statement returned.
-pub(super) struct Outcome {
-    pub(super) columns: Option<Arc<[ColumnDesc]>>,
-    pub(super) rows: Vec<Vec<Value>>,
-    pub(super) tag: CommandTag,
-    pub(super) context: TextContext,
-}
-
 impl Line {
     pub(super) fn new(session: Session, gateway: Arc<Gateway>) -> Line {
-        let statements = LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4));
-        let numbered = LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4));
         Line {
             watch: Watch::new(gateway, session.process_id(), session.cancel_handle()),
             cancel: session.cancel_handle(),
             inner: Mutex::new(Inner {
                 session,
-                statements,
-                numbered,
+                statements: Statements::default(),
+                current: None,
+                arguments: Arguments::default(),
+                outcome: Outcome::default(),
                 notices: Vec::new(),
                 busy: false,
                 touched: false,
@@ -120,6 +104,20 @@ impl Line {
 
     /// Waits for the line.
     pub(super) async fn lock(&self) -> Result<MutexGuard<'_, Inner>> {
+        // A loop of calls that never wait must let the runtime's other tasks run.
+        tokio::task::coop::consume_budget().await;
+        match self.lock_now() {
+            Some(inner) => Ok(inner),
+            None => self.lock_waiting().await,
+        }
+    }
+
+    fn lock_now(&self) -> Option<MutexGuard<'_, Inner>> {
+        self.inner.try_lock().ok().filter(|inner| !inner.busy && self.abandoned.lock().is_empty())
+    }
+
+    #[crate::boxed]
+    async fn lock_waiting<'a>(&'a self) -> Result<MutexGuard<'a, Inner>> {
         let mut inner = self.inner.lock().await;
         if inner.busy {
             let message = "an earlier call on this session was cancelled while it ran";
@@ -148,12 +146,11 @@ impl Line {
         self.cancel.clone()
     }
 
-    /// Drops the notices of the last call, and returns whether the line is clean enough to reuse. It is not while a
-    /// call uses it.
-    pub(super) fn recycle(&self) -> bool {
-        let Ok(mut inner) = self.inner.try_lock() else { return false };
-        inner.notices();
-        inner.is_clean() && self.abandoned.lock().is_empty()
+    /// Drops the notices of the last call, and returns whether the line is clean enough to reuse.
+    pub(super) fn recycle(&mut self) -> bool {
+        let inner = self.inner.get_mut();
+        (inner.notices, inner.session.notices) = (Vec::new(), Vec::new());
+        inner.is_clean() && self.abandoned.get_mut().is_empty()
     }
 }
 
@@ -219,63 +216,96 @@ impl Inner {
         self.touched
     }
 
-    /// The statement of a text, parsed now or earlier. `values` help where the text alone leaves types open.
-    pub(super) async fn prepare(&mut self, sql: &str, values: &[Value]) -> Result<Arc<Prepared>> {
-        if let Some(known) = self.statements.get(sql)
-            && known.suits(values)
-            && self.session.is_current(&known.prepared)
-        {
-            return Ok(known.prepared.clone());
-        }
-        self.busy = true;
-        let known = self.prepare_now(sql, values).await;
-        let known = self.settle(known)?;
-        let prepared = known.prepared.clone();
-        self.statements.put(prepared.sql.clone(), known);
-        Ok(prepared)
+    /// The statement of a text, parsed now or earlier, without the help of values.
+    pub(super) async fn prepare(&mut self, sql: &str) -> Result<Arc<Prepared>> {
+        self.arguments.clear();
+        let known = match self.statements.get(Source::text(sql), &[], &self.session) {
+            Some(known) => known,
+            None => self.prepare_anew(sql).await?,
+        };
+        Ok(known.prepared.clone())
     }
 
     #[crate::boxed]
-    async fn prepare_now(&mut self, sql: &str, values: &[Value]) -> Result<Known> {
+    async fn prepare_anew(&mut self, sql: &str) -> Result<Arc<Known>> {
+        self.busy = true;
+        let known = self.analyse(sql).await;
+        let known = Arc::new(self.settle(known)?);
+        self.statements.put(known.clone());
+        Ok(known)
+    }
+
+    /// The arguments help where the text alone leaves types open.
+    async fn analyse(&mut self, sql: &str) -> Result<Known> {
         if let Some(prepared) = self.session.prepare_untyped(sql).await? {
             return Ok(Known { prepared, hints: Vec::new() });
         }
-        let hints: Vec<_> = values.iter().map(type_hint).collect();
+        let hints: Vec<_> = self.arguments.values.iter().map(type_hint).collect();
         let prepared = self.session.prepare(sql, &hints).await?;
         Ok(Known { prepared, hints })
     }
 
-    fn numbered(&mut self, sql: &str) -> Arc<Numbered> {
-        self.numbered.get_or_insert_ref(sql, || Arc::new(Numbered::of(sql))).clone()
-    }
-
-    /// Starts a statement.
-    pub(super) async fn start(&mut self, sql: &str, Arguments { names, values }: Arguments) -> Result<Execution> {
-        let numbered;
-        let (sql, mut values) = match names {
-            Some(names) => {
-                numbered = self.numbered(sql);
-                (numbered.sql.as_str(), numbered.arrange(&names, values)?)
-            }
-            None => (sql, values),
+    /// Starts a statement with the line's arguments.
+    pub(super) async fn start(&mut self, watch: &Watch, source: Source<'_>) -> Result<Execution> {
+        let started = match self.start_now(source) {
+            Either::Left(result) => result.into_inner(),
+            Either::Right(mut rest) => watch.run(Pin::new(&mut rest)).await,
         };
-        let prepared = self.prepare(sql, &values).await?;
-        params::fit(&mut values, &prepared.param_types, &prepared.parameters, || self.session.type_context())?;
-        self.busy = true;
-        let started = self.session.execute(&prepared, values, ExecuteMode::Autocommit).await;
-        let mut execution = self.settle(started)?;
-        if let Some(copy) = execution.take_copy_in() {
-            self.session.copy_abort(copy).await;
-            return Err(no_copy());
-        }
-        if execution.copy_out().is_some() {
-            self.close(execution).await?;
-            return Err(no_copy());
+        self.arguments.clear();
+        let execution = self.settle(started)?;
+        if execution.is_copy() {
+            return Err(self.refuse_copy(execution).await);
         }
         if execution.columns().is_none() {
             self.note(execution.tag());
         }
         Ok(execution)
+    }
+
+    fn start_now<'s>(&'s mut self, source: Source<'s>) -> Started<'s> {
+        let numbered = match self.number_arguments(source.sql) {
+            Ok(numbered) => numbered,
+            Err(error) => return Either::Left(ready(Err(error))),
+        };
+        let wanted = numbered.as_ref().map_or(source, |numbered| Source::text(&numbered.sql));
+        match self.statements.get(wanted, &self.arguments.values, &self.session) {
+            Some(known) => self.start_known(known),
+            None => Either::Right(Box::pin(async move {
+                let known = self.prepare_anew(numbered.as_ref().map_or(source.sql, |numbered| &numbered.sql)).await?;
+                self.start_known(known).await
+            })),
+        }
+    }
+
+    /// Puts named arguments in the order of their numbers, and returns the text with those.
+    fn number_arguments(&mut self, sql: &str) -> Result<Option<Arc<Numbered>>> {
+        let Some(names) = self.arguments.names.take() else { return Ok(None) };
+        let numbered = self.statements.numbered(sql);
+        self.arguments.values = numbered.arrange(&names, std::mem::take(&mut self.arguments.values))?;
+        Ok(Some(numbered))
+    }
+
+    fn start_known(&mut self, known: Arc<Known>) -> Started<'_> {
+        let (prepared, values) = (&self.current.insert(known).prepared, &mut self.arguments.values);
+        if let Err(error) =
+            params::fit(values, &prepared.param_types, &prepared.parameters, || self.session.type_context())
+        {
+            return Either::Left(ready(Err(error)));
+        }
+        self.busy = true;
+        self.session.start_statement(prepared, values, ExecuteMode::Autocommit)
+    }
+
+    /// Ends a COPY that has begun in a call without a place for its data.
+    #[crate::boxed]
+    async fn refuse_copy(&mut self, mut execution: Execution) -> Error {
+        match execution.take_copy_in() {
+            Some(copy) => {
+                self.session.copy_abort(copy).await;
+                no_copy()
+            }
+            None => self.close(execution).await.err().unwrap_or_else(no_copy),
+        }
     }
 
     /// The next rows; 0 takes as many as come at once.
@@ -285,25 +315,57 @@ impl Inner {
         self.settle(fetched)
     }
 
-    /// Runs a statement to its end.
-    pub(super) async fn run(&mut self, sql: &str, arguments: Arguments) -> Result<Outcome> {
-        let mut execution = self.start(sql, arguments).await?;
-        let mut rows = Vec::new();
+    /// Runs a statement with the line's arguments to its end, and leaves its result in `outcome`.
+    pub(super) async fn run(&mut self, watch: &Watch, source: Source<'_>) -> Result<()> {
+        // The caller's `FromRow` may have panicked over an earlier result.
+        self.forget_outcome();
+        let mut execution = self.start(watch, source).await?;
+        if execution.is_over() {
+            return self.take_outcome(&mut execution);
+        }
+        watch.run(Pin::new(&mut self.fetch_all(execution))).await
+    }
+
+    /// Runs a statement without parameters and rows, such as COMMIT.
+    #[crate::boxed]
+    pub(super) async fn command(&mut self, sql: &str) -> Result<()> {
+        let prepared = self.prepare(sql).await?;
+        self.busy = true;
+        let executed = self.session.start_statement(&prepared, &[], ExecuteMode::Autocommit).await;
+        self.settle(executed).map(drop)
+    }
+
+    /// Takes the result of an execution that is over.
+    fn take_outcome(&mut self, execution: &mut Execution) -> Result<()> {
+        self.describe_outcome(execution);
         if execution.columns().is_some() {
-            loop {
-                let fetch = self.fetch(&mut execution, 0).await?;
-                if rows.is_empty() {
-                    rows = fetch.rows
-                } else {
-                    rows.extend(fetch.rows)
-                }
-                if fetch.done {
-                    break;
-                }
+            self.outcome.rows = self.session.fetch_ready(execution, 0)?.rows;
+        }
+        Ok(())
+    }
+
+    #[crate::boxed]
+    async fn fetch_all(&mut self, mut execution: Execution) -> Result<()> {
+        self.outcome.columns = execution.columns().cloned();
+        loop {
+            let fetch = self.fetch(&mut execution, 0).await?;
+            self.outcome.push(fetch.rows, fetch.done);
+            if fetch.done {
+                self.describe_outcome(&execution);
+                return Ok(());
             }
         }
-        let context = self.text_context(&execution);
-        Ok(Outcome { context, columns: execution.columns().cloned(), rows, tag: execution.tag().clone() })
+    }
+
+    fn describe_outcome(&mut self, execution: &Execution) {
+        self.outcome.columns = execution.columns().cloned();
+        self.outcome.context = self.text_context(execution);
+        self.outcome.affected = execution.tag().affected();
+    }
+
+    /// Drops the result of the last statement, and leaves the room of its rows to the next.
+    pub(super) fn forget_outcome(&mut self) {
+        self.session.recycle_rows(self.outcome.clear());
     }
 
     /// Runs a text with any number of statements, and discards their results.
@@ -346,7 +408,10 @@ impl Inner {
     }
 
     pub(super) fn text_context(&self, execution: &Execution) -> TextContext {
-        let is_fixed = |ty: &Type| ty.is_integer() || ty.is_string() || matches!(ty, Type::Numeric(_) | Type::Bool);
+        use Type::{Bool, Char, Int2, Int4, Int8, Name, Numeric, Text, Unknown, Varchar};
+        let is_fixed = |ty: &Type| {
+            matches!(ty, Int2 | Int4 | Int8 | Numeric(_) | Bool | Text | Varchar(_) | Char(_) | Name | Unknown)
+        };
         let depends = execution.columns()?.iter().any(|column| !is_fixed(&column.ty));
         depends.then(|| Arc::new(self.session.type_context()))
     }
@@ -357,10 +422,6 @@ impl Inner {
             "SET" | "RESET" | "PREPARE" | "DEALLOCATE" | "DEALLOCATE ALL" | "DISCARD ALL" | "LISTEN" | "DECLARE CURSOR"
         );
     }
-}
-
-fn type_hint(value: &Value) -> Option<Type> {
-    (!value.is_null()).then(|| value.natural_type())
 }
 
 fn no_copy() -> Error {

@@ -12,7 +12,8 @@
 //! ```
 //!
 //! A line is a session with the statements that it has prepared, by text. Lines are pooled; a call takes one, and
-//! returns it when it is outside of a transaction. Point statements run on the caller's task from end to end.
+//! returns it when it is outside of a transaction. Point statements run on the caller's task from end to end. The line keeps
+//! the lists for parameters and rows, and a future is boxed only for a step that must wait.
 //!
 //! | files | job |
 //! |---|---|
@@ -20,7 +21,7 @@
 //! | `pool`, `line`, `call` | the sessions behind them, and one call on a session |
 //! | `retry`, `nested` | transaction closures: running them again; calls that would wait for their own closure |
 //! | `into_value`, `params`, `named` | Rust values as parameters |
-//! | `rows`, `row`, `from_row`, `from_value` | results as Rust values |
+//! | `outcome`, `rows`, `row`, `from_row`, `from_value` | results as Rust values |
 //! | `changes` | the feed of changes |
 //! | `notifications` | LISTEN as a stream |
 //! | `convert` | types of other crates, both ways |
@@ -54,6 +55,7 @@ mod named;
 mod nested;
 mod node;
 mod notifications;
+mod outcome;
 mod params;
 mod pool;
 mod retry;
@@ -75,6 +77,8 @@ pub use node::NodeBuilder;
 pub use notifications::Notifications;
 pub use params::Params;
 pub use retry::{AsyncFunc, Isolation, RetryHook, TxOptions};
+#[doc(hidden)]
+pub use row::Fields;
 pub use row::{ColumnIndex, Row};
 pub use rows::Rows;
 pub use session::Session;

@@ -6,6 +6,9 @@ use crate::sql::types::{Array, CastKind, Type, TypeContext, Value, can_cast, cas
 use std::borrow::Cow;
 use std::sync::Arc;
 
+/// A line keeps room for so many parameters between calls.
+const KEPT_VALUES: usize = 64;
+
 /// The parameters of a statement: `()`, tuples of up to 16, arrays, slices, vectors, and [`params!`](crate::params) for names.
 ///
 /// ```
@@ -22,6 +25,15 @@ pub trait Params: Send {
     fn param_names(&self) -> Option<Vec<Cow<'static, str>>> {
         None
     }
+
+    /// Appends the values to a list that the session uses again.
+    #[doc(hidden)]
+    fn append_values(self, values: &mut Vec<Value>)
+    where
+        Self: Sized,
+    {
+        values.append(&mut self.into_values());
+    }
 }
 
 /// [`Params`] without their Rust types.
@@ -32,8 +44,17 @@ pub(super) struct Arguments {
 }
 
 impl Arguments {
-    pub(super) fn of(params: impl Params) -> Arguments {
-        Arguments { names: params.param_names(), values: params.into_values() }
+    pub(super) fn set(&mut self, params: impl Params) {
+        self.names = params.param_names();
+        self.values.clear();
+        params.append_values(&mut self.values);
+    }
+
+    /// Drops the values, and keeps room for a few.
+    pub(super) fn clear(&mut self) {
+        self.names = None;
+        self.values.clear();
+        self.values.shrink_to(KEPT_VALUES);
     }
 }
 
@@ -53,21 +74,34 @@ impl<T: IntoValue + Send, const N: usize> Params for [T; N] {
     fn into_values(self) -> Vec<Value> {
         self.into_iter().map(T::into_value).collect()
     }
+
+    fn append_values(self, values: &mut Vec<Value>) {
+        values.extend(self.into_iter().map(T::into_value));
+    }
 }
 
 impl<T: IntoValue + Clone + Sync> Params for &[T] {
     fn into_values(self) -> Vec<Value> {
         self.iter().cloned().map(T::into_value).collect()
     }
+
+    fn append_values(self, values: &mut Vec<Value>) {
+        values.extend(self.iter().cloned().map(T::into_value));
+    }
 }
 
 macro_rules! tuples {
     ($(($($name:ident)+))*) => { $(
+        #[allow(non_snake_case, reason = "the values are named like their types")]
         impl<$($name: IntoValue + Send),+> Params for ($($name,)+) {
-            #[allow(non_snake_case, reason = "the values are named like their types")]
             fn into_values(self) -> Vec<Value> {
                 let ($($name,)+) = self;
                 vec![$($name.into_value()),+]
+            }
+
+            fn append_values(self, values: &mut Vec<Value>) {
+                let ($($name,)+) = self;
+                $(values.push($name.into_value());)+
             }
         }
     )* };
@@ -94,8 +128,10 @@ pub(super) fn fit(
         // A vector is text outside the engine, but the session also makes one of an array.
         let is_vector = || declared.get(index).is_some_and(|ty| ty.vector_precision().is_some());
         if !(is_exactly(value, ty) || matches!(value, Value::Array(_)) && is_vector()) {
-            let given = std::mem::take(value);
-            *value = fit_one(index, given, ty, &context())?;
+            *value = match widened(value, ty) {
+                Some(wide) => wide,
+                None => fit_one(index, std::mem::take(value), ty, &context())?,
+            };
         }
     }
     Ok(())
@@ -117,11 +153,21 @@ fn is_exactly(value: &Value, ty: &Type) -> bool {
     )
 }
 
-fn fit_one(index: usize, value: Value, ty: &Type, context: &TypeContext) -> Result<Value> {
+/// An integer as one of a wider type, which needs nothing of the session.
+fn widened(value: &Value, ty: &Type) -> Option<Value> {
     match (value, ty) {
-        (Value::Int4(value), Type::Int8) => Ok(Value::Int8(value.into())),
-        (Value::Int2(value), Type::Int4) => Ok(Value::Int4(value.into())),
-        (Value::Int2(value), Type::Int8) => Ok(Value::Int8(value.into())),
+        (&Value::Int4(value), Type::Int8) => Some(Value::Int8(value.into())),
+        (&Value::Int2(value), Type::Int4) => Some(Value::Int4(value.into())),
+        (&Value::Int2(value), Type::Int8) => Some(Value::Int8(value.into())),
+        _ => None,
+    }
+}
+
+fn fit_one(index: usize, value: Value, ty: &Type, context: &TypeContext) -> Result<Value> {
+    if let Some(wide) = widened(&value, ty) {
+        return Ok(wide);
+    }
+    match (value, ty) {
         // The session reads a composite value, whose fields may be of types that only it knows.
         (value @ (Value::Text(_) | Value::Record(_)), Type::Row(_)) => Ok(value),
         (Value::Text(text), ty) => Value::parse(&text, ty, context),

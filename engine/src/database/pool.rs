@@ -59,13 +59,16 @@ impl Pool {
 
     /// A clean line, used before or new.
     pub(super) async fn take(&self) -> Result<Arc<Line>> {
-        let gateway = {
-            let mut state = self.state.lock();
-            if let Some(line) = state.idle.pop() {
-                return Ok(line);
-            }
-            state.gateway.clone().ok_or_else(closed)?
-        };
+        let idle = self.state.lock().idle.pop();
+        match idle {
+            Some(line) => Ok(line),
+            None => self.connect().await,
+        }
+    }
+
+    #[crate::boxed]
+    async fn connect(&self) -> Result<Arc<Line>> {
+        let gateway = self.gateway()?;
         let params = StartupParams {
             user: self.user.clone(),
             database: self.database.clone(),
@@ -83,8 +86,8 @@ impl Pool {
     }
 
     /// Takes a line back if it is clean; otherwise drops it, which rolls back its transaction.
-    pub(super) fn give_back(&self, line: Arc<Line>) {
-        if Arc::strong_count(&line) > 1 || !line.recycle() {
+    pub(super) fn give_back(&self, mut line: Arc<Line>) {
+        if !Arc::get_mut(&mut line).is_some_and(Line::recycle) {
             return;
         }
         let mut state = self.state.lock();

@@ -1,4 +1,4 @@
-//! One row of a result.
+//! One row of a result: owned, or borrowed while it is read into a Rust type.
 
 use super::from_value::{FromValue, describe};
 use crate::error::{Error, ErrorKind, Result};
@@ -29,6 +29,7 @@ pub trait ColumnIndex {
 }
 
 impl ColumnIndex for usize {
+    #[inline]
     fn position(&self, columns: &[ColumnDesc]) -> Option<usize> {
         (*self < columns.len()).then_some(*self)
     }
@@ -49,6 +50,10 @@ impl ColumnIndex for &str {
 }
 
 impl Row {
+    pub(super) fn fields(&mut self) -> Fields<'_> {
+        Fields::new(&self.columns, &mut self.values, &self.context)
+    }
+
     pub(super) fn new(columns: Arc<[ColumnDesc]>, values: Vec<Value>, context: TextContext) -> Row {
         Row { columns, values, context }
     }
@@ -58,8 +63,8 @@ impl Row {
     /// # Errors
     /// [`ErrorKind::Decode`] if there is no such column or its value is not a `T`.
     pub fn get<T: FromValue>(&self, index: impl ColumnIndex) -> Result<T> {
-        let at = self.find(index)?;
-        self.decode(at)
+        let at = find(&index, &self.columns, &self.values)?;
+        decode(&self.values[at], &self.columns[at], self.context.as_deref())
     }
 
     /// As [`Row::get`], but moves the value out of the row and leaves NULL.
@@ -67,10 +72,7 @@ impl Row {
     /// # Errors
     /// As [`Row::get`].
     pub fn take<T: FromValue>(&mut self, index: impl ColumnIndex) -> Result<T> {
-        let at = self.find(index)?;
-        let decoded = self.decode(at);
-        self.values[at] = Value::Null;
-        decoded
+        self.fields().take(index)
     }
 
     /// The columns of the result.
@@ -90,27 +92,62 @@ impl Row {
     pub fn into_values(self) -> Vec<Value> {
         self.values
     }
+}
 
-    fn find(&self, index: impl ColumnIndex) -> Result<usize> {
-        let found = index.position(&self.columns).filter(|at| *at < self.values.len());
-        found.ok_or_else(|| no_column(&index.shown(), &self.columns))
+/// The values of one row, where the session has left them. For [`FromRow`](super::FromRow) and its derive macro only.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Fields<'a> {
+    columns: &'a Arc<[ColumnDesc]>,
+    values: &'a mut Vec<Value>,
+    context: &'a TextContext,
+}
+
+impl<'a> Fields<'a> {
+    #[inline]
+    pub(super) fn new(
+        columns: &'a Arc<[ColumnDesc]>,
+        values: &'a mut Vec<Value>,
+        context: &'a TextContext,
+    ) -> Fields<'a> {
+        Fields { columns, values, context }
     }
 
-    fn decode<T: FromValue>(&self, at: usize) -> Result<T> {
-        // Clones of a value share what it has on the heap.
-        let decoded = T::from_column(self.values[at].clone(), &self.columns[at].ty, self.context.as_deref());
-        decoded.ok_or_else(|| self.misfit(at, &T::full_type_name()))
+    /// As [`Row::take`].
+    ///
+    /// # Errors
+    /// As [`Row::get`].
+    #[inline]
+    pub fn take<T: FromValue>(&mut self, index: impl ColumnIndex) -> Result<T> {
+        let at = find(&index, self.columns, self.values)?;
+        decode(&std::mem::take(&mut self.values[at]), &self.columns[at], self.context.as_deref())
     }
 
-    fn misfit(&self, at: usize, wanted: &str) -> Error {
-        let (column, value) = (&self.columns[at], &self.values[at]);
-        let shown = describe(value.is_null(), &column.ty);
-        let message = format!("column \"{}\" is {shown}, which is no {wanted}", column.name);
-        let error = Error::of_kind(ErrorKind::Decode, message).with_column(&*column.name);
-        match String::from_column(value.clone(), &column.ty, self.context.as_deref()) {
-            Some(text) => error.with_detail(format!("The value is \"{text:.SHOWN$}\".")),
-            None => error.with_hint(format!("Read it as Option<{wanted}>.")),
-        }
+    pub(super) fn into_row(self) -> Row {
+        Row::new(self.columns.clone(), std::mem::take(self.values), self.context.clone())
+    }
+}
+
+#[inline]
+fn find(index: &impl ColumnIndex, columns: &[ColumnDesc], values: &[Value]) -> Result<usize> {
+    index.position(columns).filter(|at| *at < values.len()).ok_or_else(|| no_column(&index.shown(), columns))
+}
+
+#[inline]
+fn decode<T: FromValue>(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>) -> Result<T> {
+    // The error shows the value. Its clone shares what it has on the heap.
+    T::from_column(value.clone(), &column.ty, context)
+        .ok_or_else(|| misfit(value, column, context, &T::full_type_name()))
+}
+
+#[cold]
+fn misfit(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>, wanted: &str) -> Error {
+    let shown = describe(value.is_null(), &column.ty);
+    let message = format!("column \"{}\" is {shown}, which is no {wanted}", column.name);
+    let error = Error::of_kind(ErrorKind::Decode, message).with_column(&*column.name);
+    match String::from_column(value.clone(), &column.ty, context) {
+        Some(text) => error.with_detail(format!("The value is \"{text:.SHOWN$}\".")),
+        None => error.with_hint(format!("Read it as Option<{wanted}>.")),
     }
 }
 

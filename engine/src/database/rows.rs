@@ -2,7 +2,7 @@
 
 use super::call::Call;
 use super::from_row::{ColumnMap, FromRow};
-use super::row::{Row, TextContext};
+use super::row::{Fields, Row, TextContext};
 use crate::error::Result;
 use crate::session::{ColumnDesc, Execution};
 use crate::sql::types::Value;
@@ -62,8 +62,8 @@ impl<T: FromRow> Rows<T> {
     /// The query failed; [`ErrorKind::Decode`](crate::error::ErrorKind::Decode) if a value does not fit.
     pub async fn next(&mut self) -> Result<Option<T>> {
         loop {
-            if let Some(values) = self.batch.next() {
-                return T::from_row(Row::new(self.columns.clone(), values, self.context.clone()), &self.map).map(Some);
+            if let Some(mut values) = self.batch.next() {
+                return T::from_fields(Fields::new(&self.columns, &mut values, &self.context), &self.map).map(Some);
             }
             if !self.fetch().await? {
                 return Ok(None);

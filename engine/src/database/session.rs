@@ -1,11 +1,12 @@
 //! [`Session`]: a dedicated session, outside of the pool.
 
-use super::call::{Call, decode_all, decode_opt, no_row, statement_methods};
+use super::call::{Call, statement_methods};
 use super::from_row::FromRow;
 use super::line::Line;
-use super::params::{Arguments, Params};
+use super::outcome::Outcome;
+use super::params::Params;
 use super::rows::Rows;
-use super::statement::{Statement, ToStatement};
+use super::statement::{Source, Statement, ToStatement};
 use crate::error::Result;
 use crate::session::{CancelHandle, Notice, TransactionStatus};
 use std::sync::Arc;

@@ -8,8 +8,8 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub struct Statement {
     /// The text as it was given, with its `:name`s.
-    sql: Arc<str>,
-    prepared: Arc<Prepared>,
+    pub(super) sql: Arc<str>,
+    pub(super) prepared: Arc<Prepared>,
 }
 
 impl Statement {
@@ -40,6 +40,29 @@ impl Statement {
 pub trait ToStatement: Send + Sync {
     /// The text.
     fn sql(&self) -> &str;
+
+    /// The statement, if it is a prepared one.
+    #[doc(hidden)]
+    fn as_prepared(&self) -> Option<&Statement> {
+        None
+    }
+}
+
+/// A [`ToStatement`] without its Rust type.
+#[derive(Clone, Copy)]
+pub(super) struct Source<'a> {
+    pub(super) sql: &'a str,
+    pub(super) statement: Option<&'a Statement>,
+}
+
+impl<'a> Source<'a> {
+    pub(super) fn of(given: &'a impl ToStatement) -> Source<'a> {
+        Source { sql: given.sql(), statement: given.as_prepared() }
+    }
+
+    pub(super) fn text(sql: &'a str) -> Source<'a> {
+        Source { sql, statement: None }
+    }
 }
 
 impl ToStatement for str {
@@ -58,10 +81,18 @@ impl ToStatement for Statement {
     fn sql(&self) -> &str {
         Statement::sql(self)
     }
+
+    fn as_prepared(&self) -> Option<&Statement> {
+        Some(self)
+    }
 }
 
 impl<T: ToStatement + ?Sized> ToStatement for &T {
     fn sql(&self) -> &str {
         (**self).sql()
+    }
+
+    fn as_prepared(&self) -> Option<&Statement> {
+        (**self).as_prepared()
     }
 }

@@ -4,6 +4,7 @@
 mod blocking;
 mod calls;
 mod changes;
+mod reuse;
 mod values;
 
 use crate::{Database, Error, ErrorKind, FromRow, Isolation, Row, Session, SqlState, TxOptions};

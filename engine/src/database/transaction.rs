@@ -10,13 +10,14 @@
 //! Invariant: only the session knows whether the transaction is open, failed or over; no copy of that state is kept
 //! here.
 
-use super::call::{Call, decode_all, decode_opt, ended, no_row, statement_methods};
+use super::call::{Call, ended, statement_methods};
 use super::from_row::FromRow;
 use super::nested::Watch;
-use super::params::{Arguments, Params};
+use super::outcome::Outcome;
+use super::params::Params;
 use super::retry::TxOptions;
 use super::rows::Rows;
-use super::statement::{Statement, ToStatement};
+use super::statement::{Source, Statement, ToStatement};
 use crate::error::{Error, Result};
 use crate::session::TransactionStatus;
 
@@ -36,7 +37,7 @@ struct Guard {
 impl Transaction {
     #[crate::boxed]
     pub(super) async fn begin(call: Call, options: &TxOptions, attempt: u32) -> Result<Transaction> {
-        call.line.lock().await?.run(options.begin_statement(), Arguments::default()).await?;
+        call.line.lock().await?.command(options.begin_statement()).await?;
         Ok(Transaction { call, attempt, guard: Guard { over: false } })
     }
 
@@ -86,7 +87,7 @@ impl Transaction {
         match inner.status() {
             TransactionStatus::Idle if inner.has_kept_block() => Err(ended()),
             TransactionStatus::Idle => Ok(()),
-            _ => inner.run("ROLLBACK", Arguments::default()).await.map(|_| ()),
+            _ => inner.command("ROLLBACK").await,
         }
     }
 
@@ -123,10 +124,10 @@ impl Transaction {
     async fn try_commit(&self) -> Result<()> {
         let mut inner = self.call.line.lock().await?;
         match inner.status() {
-            TransactionStatus::Open => inner.run("COMMIT", Arguments::default()).await.map(|_| ()),
+            TransactionStatus::Open => inner.command("COMMIT").await,
             TransactionStatus::Failed => {
                 let failure = inner.failure();
-                inner.run("ROLLBACK", Arguments::default()).await?;
+                inner.command("ROLLBACK").await?;
                 Err(failure)
             }
             TransactionStatus::Idle if inner.has_kept_block() => Ok(()),

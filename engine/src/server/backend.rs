@@ -6,6 +6,7 @@ use super::encoding::Encoding;
 use super::ending::{Ending, Flow};
 use super::frontend::{Format, Formats};
 use super::output::Output;
+use super::portal::{Description, Statement};
 use crate::error::{Error, ErrorKind, SqlState};
 use crate::session::{ColumnDesc, CommandTag, CopyRows, Declared, Notice, TransactionStatus, column_type};
 use bytes::BytesMut;
@@ -21,7 +22,6 @@ use pgwire::messages::response::{
 };
 use pgwire::messages::startup::{Authentication, BackendKeyData, NegotiateProtocolVersion, ParameterStatus, SecretKey};
 use quorate_types::Type;
-use std::io::Write;
 
 /// The version of the protocol that is spoken: 3.0.
 const PROTOCOL: i32 = 3 << 16;
@@ -64,10 +64,35 @@ impl Output {
 
     pub(super) fn complete(&mut self, tag: &CommandTag) {
         let at = self.begin(MESSAGE_TYPE_BYTE_COMMAND_COMPLETE);
-        let written = write!(self.buffer, "{tag}");
-        assert!(written.is_ok(), "writing to a Vec never fails");
+        self.buffer.extend_from_slice(tag.verb.as_bytes());
+        if let Some(rows) = tag.rows {
+            self.buffer.extend_from_slice(tag.before_count().as_bytes());
+            self.put_decimal(rows);
+        }
         self.buffer.push(0);
         self.finish(at);
+    }
+
+    fn put_decimal(&mut self, number: u64) {
+        if number >= 10 {
+            self.put_decimal(number / 10);
+        }
+        self.buffer.push(b'0' + (number % 10) as u8);
+    }
+
+    /// The RowDescription of a statement, or NoData.
+    pub(super) fn describe_rows(&mut self, statement: &Statement, formats: &Formats) {
+        let described = statement.prepared.as_ref().and_then(|it| Some((it.columns.as_ref()?, &it.declared)));
+        let Some((columns, declared)) = described else { return self.bare(Bare::NoData) };
+        let mut kept = statement.description.lock();
+        if let Some(known) = kept.as_ref().filter(|known| known.formats == *formats && known.encoding == self.encoding)
+        {
+            return self.buffer.extend_from_slice(&known.message);
+        }
+        let start = self.buffer.len();
+        self.row_description(columns, declared, formats);
+        let message = self.buffer[start..].into();
+        *kept = Some(Description { formats: formats.clone(), encoding: self.encoding, message });
     }
 
     pub(super) fn row_description(&mut self, columns: &[ColumnDesc], declared: &Declared, formats: &Formats) {

@@ -6,29 +6,34 @@
 //!  broken framing, unknown message    ErrorResponse (FATAL), end
 //!  COPY messages outside of a COPY    skipped: the client did not know yet that its COPY had failed
 //! ```
+//! The messages of a prepared statement are answered where they lie in the buffer, and all but Execute by plain calls. Any other
+//! message, and any that fails or must wait, is taken out as a [`Frame`] and dispatched.
+//!
 //! Invariant: output is written before the connection waits for input that the client sends only after reading it.
 
 use super::backend::{Bare, Loudness};
 use super::encoding::{Encoding, translate};
 use super::ending::{Ending, Flow};
-use super::frontend::violation;
-use super::input::{Frame, Input};
+use super::extended::Outcome;
+use super::frontend::{self, Execute, violation};
+use super::input::{Frame, HEAD_BYTES, Input};
 use super::output::Output;
 use super::portal::Names;
 use super::registry::Seat;
 use crate::error::{Error, SqlState};
 use crate::session::{Progress, Session, TransactionStatus, terminated};
-use crate::sql::types::TypeContext;
+use crate::sql::types::{TypeContext, Value};
+use bytes::{Buf as _, BytesMut};
 use futures::future::BoxFuture;
 use futures::future::{OptionFuture, join};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use pgwire::messages::{copy, extendedquery, simplequery, terminate};
 use quorate_net::long_work;
-use quorate_net::runtime::boxed;
-use std::future::ready;
+use std::future::{poll_fn, ready};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 const MESSAGE_TYPE_BYTE_FUNCTION_CALL: u8 = b'F';
@@ -60,6 +65,8 @@ pub(super) struct Connection {
     pub(super) skipping: bool,
     /// For values whose text depends on nothing of the session but its style.
     pub(super) plain: TypeContext,
+    /// The emptied list of an earlier portal's parameters, for the next Bind.
+    pub(super) spare_params: Vec<Value>,
     /// Each resolves once, when a reason to end appears. They stay registered, which spares each wait for the client that.
     alarms: FuturesUnordered<BoxFuture<'static, ()>>,
 }
@@ -86,6 +93,7 @@ impl Connection {
             pipelined: false,
             skipping: false,
             plain: TypeContext::default(),
+            spare_params: Vec::new(),
         }
     }
 
@@ -107,13 +115,70 @@ impl Connection {
 
     async fn run(&mut self) -> Flow<()> {
         self.ready()?;
-        while let Next::Frame(frame) = self.next_frame(None).await? {
-            self.dispatch(frame).await?;
-            if self.output.is_full() {
+        loop {
+            let mut unread = self.input.lend();
+            let execute = self.answer_in_place(&mut unread);
+            self.input.give_back(unread);
+            if let Some(message) = execute? {
+                // One read of the socket may bring hundreds of statements that never wait.
+                tokio::task::coop::consume_budget().await;
+                let outcome = self.execute(message).await?;
+                self.report(outcome)?;
+            } else if self.output.is_full() {
                 self.output.flush().await?;
+            } else if self.input.peek().is_none() && self.awaits_only_client() {
+                self.session.release_statement();
+                self.output.flush_wanted().await?;
+                poll_fn(|task| self.poll_client(task)).await?;
+            } else {
+                let Next::Frame(frame) = self.next_frame(None).await? else { return Ok(()) };
+                self.dispatch(frame).await?;
             }
         }
-        Ok(())
+    }
+
+    /// Answers the first messages of `unread` as long as that needs no wait. Returns an Execute of the unnamed portal, if it has come to one.
+    fn answer_in_place(&mut self, unread: &mut BytesMut) -> Flow<Option<Execute<'static>>> {
+        while !self.skipping
+            && !self.output.is_full()
+            && self.output.encoding == Encoding::Utf8
+            && let Some((kind, body)) = self.input.first_frame(unread)?
+        {
+            let length = HEAD_BYTES + body.len();
+            let is_answered = match kind {
+                extendedquery::MESSAGE_TYPE_BYTE_BIND => self.bind_now(body),
+                extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE => self.describe(body)?.is_ok(),
+                extendedquery::MESSAGE_TYPE_BYTE_SYNC => self.sync_now()?,
+                extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => {
+                    let Ok(Execute { portal: "", max_rows }) = frontend::execute(body) else { break };
+                    unread.advance(length);
+                    return Ok(Some(Execute { portal: "", max_rows }));
+                }
+                _ => false,
+            };
+            if !is_answered {
+                break;
+            }
+            unread.advance(length);
+        }
+        Ok(None)
+    }
+
+    /// Whether a wait can end only by the client's next message, or by an alarm that has not gone off yet.
+    fn awaits_only_client(&self) -> bool {
+        self.session.idle_limit().is_none()
+            && !self.session.awaits_notifications()
+            && self.session.end_reason().is_none()
+            && !self.seat.is_draining()
+            && !self.seat.is_terminating()
+    }
+
+    /// Ready when bytes have come, or when an alarm has gone off and the caller must look at its reason.
+    fn poll_client(&mut self, task: &mut Context<'_>) -> Poll<Flow<()>> {
+        match self.input.poll_fill(task) {
+            Poll::Pending if self.alarms.poll_next_unpin(task) == Poll::Ready(Some(())) => Poll::Ready(Ok(())),
+            filled => filled,
+        }
     }
 
     /// Waits for the next message. A COPY waits until it is `stopped`; between statements the session's idle time-out
@@ -180,12 +245,15 @@ impl Connection {
             | copy::MESSAGE_TYPE_BYTE_COPY_FAIL => return Ok(()),
             _ => {}
         }
-        let sql = match self.extended(&frame).await? {
-            Ok(()) => return Ok(()),
-            Err(failure) => failure,
-        };
+        let outcome = self.extended(&frame).await?;
+        self.report(outcome)
+    }
+
+    /// Sends the error of a message of the extended protocol, if it has failed.
+    fn report(&mut self, outcome: Outcome) -> Flow<()> {
+        let Err(failure) = outcome else { return Ok(()) };
         self.send_notices()?;
-        self.output.error(Loudness::Error, &sql.error, sql.sql.as_deref())?;
+        self.output.error(Loudness::Error, &failure.error, failure.sql.as_deref())?;
         self.session.fail();
         self.skipping = true;
         Ok(())
@@ -200,11 +268,24 @@ impl Connection {
         self.ready()
     }
 
+    /// Like `sync`; `false` if a transaction must be ended or a portal closed.
+    fn sync_now(&mut self) -> Flow<bool> {
+        let is_idle = self.session.transaction_status() == TransactionStatus::Idle;
+        if self.pipelined || is_idle && (self.names.has_named_portals() || self.names.is_unnamed_running()) {
+            return Ok(false);
+        }
+        self.session.release_statement();
+        if is_idle {
+            self.names.remove_portal("");
+        }
+        self.ready().map(|()| true)
+    }
+
     /// Ends the implicit transaction of a pipeline, if there is one.
     pub(super) async fn end_implicit(&mut self) -> Flow<()> {
         self.pipelined = false;
         self.skipping = false;
-        match boxed(|| self.session.sync()).await {
+        match self.session.sync().await {
             Ok(()) => Ok(()),
             Err(error) => self.output.error(Loudness::Error, &error, None),
         }

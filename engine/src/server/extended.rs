@@ -12,14 +12,17 @@ use super::params;
 use super::portal::{Portal, Statement, is_blank};
 use super::simple::Effects;
 use crate::error::{Error, Result, SqlState};
-use crate::session::{CommandTag, ExecuteMode, Execution, Progress, TransactionStatus, failed_transaction};
+use crate::session::{CommandTag, ExecuteMode, Execution, Fetch, Progress, TransactionStatus, failed_transaction};
+use futures::future::Either;
 use pgwire::messages::extendedquery;
 use quorate_planner::parser::Direction;
-use quorate_types::{Type, TypeContext, oid};
+use quorate_types::{Type, TypeContext, Value, oid};
 use std::sync::Arc;
 
 /// Rows that are taken from a session at once when the client wants all of them.
 const BATCH_ROWS: usize = 1024;
+/// A connection keeps room for so many parameters between statements.
+const KEPT_PARAMS: usize = 64;
 
 /// A statement that failed, and the text that the error's position refers to.
 pub(super) struct Failure {
@@ -33,7 +36,7 @@ impl From<Error> for Failure {
     }
 }
 
-type Outcome = std::result::Result<(), Failure>;
+pub(super) type Outcome = std::result::Result<(), Failure>;
 
 impl Connection {
     /// Handles one message of the extended protocol, apart from Sync and Flush.
@@ -43,12 +46,13 @@ impl Connection {
             extendedquery::MESSAGE_TYPE_BYTE_PARSE => Ok(self.parse(body).await),
             extendedquery::MESSAGE_TYPE_BYTE_BIND => Ok(self.bind(body).await),
             extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE => self.describe(body),
-            extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => {
-                self.session.hold_statement();
-                let outcome = self.execute(body).await;
-                self.session.release_statement();
-                outcome
-            }
+            extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => match frontend::execute(body) {
+                Ok(message) => self.execute(message).await,
+                Err(error) => {
+                    self.session.release_statement();
+                    Ok(Err(error.into()))
+                }
+            },
             extendedquery::MESSAGE_TYPE_BYTE_CLOSE => Ok(self.close(body).await),
             other => Err(unknown_message(other)),
         }
@@ -81,13 +85,33 @@ impl Connection {
         Ok(())
     }
 
+    /// Like `bind`, for the unnamed portal; `false` if it must wait or has failed. It has then changed nothing.
+    pub(super) fn bind_now(&mut self, body: &[u8]) -> bool {
+        let Ok(bind) = frontend::bind(body) else { return false };
+        if !bind.portal.is_empty() || self.names.is_unnamed_running() {
+            return false;
+        }
+        let Ok(statement) = self.bound_statement(&bind) else { return false };
+        if statement.prepared.as_ref().is_some_and(|prepared| self.session.is_outdated(prepared)) {
+            return false;
+        }
+        let Ok(portal) = self.portal("", &bind, statement) else { return false };
+        self.names.add_portal("", portal);
+        self.bare(Bare::BindComplete);
+        true
+    }
+
+    /// Begins the statement that a Bind names.
+    fn bound_statement(&mut self, bind: &Bind<'_>) -> Result<Arc<Statement>> {
+        self.session.hold_statement();
+        let statement = self.names.statement(bind.statement, &self.session)?;
+        let again = statement.prepared.as_ref().and_then(|prepared| self.session.described_again(prepared));
+        Ok(again.map_or(statement, |prepared| Arc::new(Statement::new(prepared))))
+    }
+
     async fn bind(&mut self, body: &[u8]) -> Outcome {
         let bind = frontend::bind(body)?;
-        self.session.hold_statement();
-        let mut statement = self.names.statement(bind.statement, &self.session)?;
-        if let Some(prepared) = statement.prepared.as_ref().and_then(|it| self.session.described_again(it)) {
-            statement = Arc::new(Statement::new(prepared));
-        }
+        let statement = self.bound_statement(&bind)?;
         if let Some(prepared) = statement.prepared.as_ref().filter(|prepared| self.session.is_outdated(prepared)) {
             self.session.revalidate(prepared).await?;
         }
@@ -109,12 +133,13 @@ impl Connection {
         Ok(())
     }
 
-    fn portal(&self, name: &str, bind: &Bind<'_>, statement: Arc<Statement>) -> Result<Portal> {
+    fn portal(&mut self, name: &str, bind: &Bind<'_>, statement: Arc<Statement>) -> Result<Portal> {
         let own = statement.params_need_context.then(|| self.session.type_context());
         let context = own.as_ref().unwrap_or(&self.plain);
         let prepared = statement.prepared.as_ref();
         let types = prepared.map(|prepared| self.session.parameter_types(prepared)).unwrap_or_default();
-        let values = params::decode(bind, &types, self.output.encoding, context)?;
+        let values =
+            params::decode(bind, &types, self.output.encoding, context, std::mem::take(&mut self.spare_params))?;
         if let Some(columns) = prepared.and_then(|prepared| prepared.columns.as_ref()).map(|columns| columns.len())
             && let Some(formats) = bind.result_formats.count()
             && formats != columns
@@ -126,7 +151,8 @@ impl Connection {
         Ok(Portal { statement, formats: bind.result_formats.clone(), progress: Progress::Bound(values) })
     }
 
-    fn describe(&mut self, body: &[u8]) -> Flow<Outcome> {
+    /// Describe. If it fails, it has written nothing.
+    pub(super) fn describe(&mut self, body: &[u8]) -> Flow<Outcome> {
         let target = match frontend::target(body) {
             Ok(target) => target,
             Err(error) => return Ok(Err(error.into())),
@@ -162,10 +188,7 @@ impl Connection {
         if with_params {
             self.output.parameter_description(prepared.map_or(&[], |prepared| &prepared.parameters))?;
         }
-        match prepared.and_then(|prepared| Some((prepared.columns.as_ref()?, &prepared.declared))) {
-            Some((columns, types)) => self.output.row_description(columns, types, &formats),
-            None => self.bare(Bare::NoData),
-        }
+        self.output.describe_rows(&statement, &formats);
         Ok(Ok(()))
     }
 
@@ -188,27 +211,28 @@ impl Connection {
         Ok(())
     }
 
-    async fn execute(&mut self, body: &[u8]) -> Flow<Outcome> {
-        let message = match frontend::execute(body) {
-            Ok(message) => message,
-            Err(error) => return Ok(Err(error.into())),
-        };
-        let (max_rows, run) = match self.take(&message) {
-            Ok(run) => (message.max_rows, run),
+    pub(super) async fn execute(&mut self, message: Execute<'_>) -> Flow<Outcome> {
+        self.session.hold_statement();
+        let outcome = match self.take(&message) {
+            Ok(run) if run.statement.prepared.is_none() => {
+                self.bare(Bare::EmptyQueryResponse);
+                Ok(())
+            }
+            Ok(mut run) => {
+                let outcome = self.run_portal(&mut run, message.max_rows).await?;
+                self.send_notices()?;
+                outcome
+                    .map_err(|error| Failure { error, sql: run.statement.prepared.as_ref().map(|it| it.sql.clone()) })
+            }
             Err(error)
                 if error.is(SqlState::INVALID_CURSOR_NAME) && self.session.cursor_columns(message.portal).is_some() =>
             {
-                return Ok(Box::pin(self.run_cursor(&message)).await?.map_err(Failure::from));
+                Box::pin(self.run_cursor(&message)).await?.map_err(Failure::from)
             }
-            Err(error) => return Ok(Err(error.into())),
+            Err(error) => Err(error.into()),
         };
-        let Some(prepared) = run.statement.prepared.clone() else {
-            self.bare(Bare::EmptyQueryResponse);
-            return Ok(Ok(()));
-        };
-        let outcome = self.run_portal(run, max_rows).await?;
-        self.send_notices()?;
-        Ok(outcome.map_err(|error| Failure { error, sql: Some(prepared.sql.clone()) }))
+        self.session.release_statement();
+        Ok(outcome)
     }
 
     /// Takes a portal's work out of it; the unfinished rest is put back later.
@@ -257,34 +281,53 @@ impl Connection {
         }))
     }
 
-    async fn run_portal(&mut self, run: Run<'_>, max_rows: usize) -> Flow<Result<()>> {
+    async fn run_portal(&mut self, run: &mut Run<'_>, max_rows: usize) -> Flow<Result<()>> {
         let before = self.session.transaction_status();
-        let (execution, resumed) = match run.progress {
-            Progress::Running(execution) => (*execution, true),
-            Progress::Done(tag) => {
+        let resumed = matches!(run.progress, Progress::Running(_));
+        let mut execution = match (std::mem::replace(&mut run.progress, Progress::Taken), &run.statement.prepared) {
+            (Progress::Running(execution), _) => *execution,
+            (Progress::Done(tag), _) => {
                 self.finish(run.name, &tag, Some(0));
                 return Ok(Ok(()));
             }
-            Progress::Taken => return Ok(Ok(())),
-            Progress::Bound(params) => {
-                let Some(prepared) = run.statement.prepared.as_ref() else { return Ok(Ok(())) };
+            (Progress::Taken, _) | (Progress::Bound(_), None) => return Ok(Ok(())),
+            (Progress::Bound(params), Some(prepared)) => {
                 let mode = self.mode();
                 if let Some(token) = self.session.token_before(prepared) {
-                    self.output.token(&token).await?;
+                    Box::pin(self.output.token(&token)).await?;
                 }
-                match self.input.attended(&self.seat, self.session.execute(prepared, params, mode)).await {
-                    Ok(execution) => (execution, false),
+                let started = match self.session.start_statement(prepared, &params, mode) {
+                    Either::Left(result) => result.into_inner(),
+                    Either::Right(rest) => self.input.attended(&self.seat, rest).await,
+                };
+                self.recycle_params(params);
+                match started {
+                    Ok(execution) => execution,
                     Err(error) => return Ok(Err(error)),
                 }
             }
         };
         let rows = Rows { name: run.name, statement: &run.statement, formats: &run.formats, max_rows, resumed };
-        let outcome = self.send(execution, rows).await?;
-        let ended = self.session.transaction_status() == TransactionStatus::Idle;
-        if before != TransactionStatus::Idle && ended {
-            self.drop_portals_outside_of_transactions().await?;
+        let outcome = if execution.is_copy() {
+            Box::pin(self.copy(execution)).await?
+        } else {
+            let sent = self.send_rows(&mut execution, &rows).await?;
+            match sent {
+                Ok((sent, done)) => Ok(self.end_rows(execution, &rows, sent, done)?),
+                Err(error) => Err(error),
+            }
+        };
+        if before != TransactionStatus::Idle && self.session.transaction_status() == TransactionStatus::Idle {
+            Box::pin(self.drop_portals_outside_of_transactions()).await?;
         }
         Ok(outcome)
+    }
+
+    fn recycle_params(&mut self, mut params: Vec<Value>) {
+        if params.capacity() <= KEPT_PARAMS {
+            params.clear();
+            self.spare_params = params;
+        }
     }
 
     /// Whether the statement about to run is alone in its transaction.
@@ -296,27 +339,28 @@ impl Connection {
         ExecuteMode::Pipelined
     }
 
-    async fn send(&mut self, mut execution: Execution, rows: Rows<'_>) -> Flow<Result<()>> {
+    /// Takes or sends the data of a COPY.
+    async fn copy(&mut self, mut execution: Execution) -> Flow<Result<()>> {
         if let Some(copy) = execution.take_copy_in() {
-            return Box::pin(self.feed(copy)).await;
+            return self.feed(copy).await;
         }
         if let Some((_, columns)) = execution.copy_out() {
             self.output.copy_out(execution.copies_binary(), columns)?;
-            return Box::pin(self.copy_out(execution)).await;
         }
-        let (sent, done) = match self.send_rows(&mut execution, &rows).await? {
-            Ok(sent) => sent,
-            Err(error) => return Ok(Err(error)),
-        };
+        self.copy_out(execution).await
+    }
+
+    /// Ends or suspends a portal of which `sent` rows have just been sent.
+    fn end_rows(&mut self, execution: Execution, rows: &Rows<'_>, sent: usize, done: bool) -> Flow<()> {
         // Reaching the row limit suspends the portal, even if no row is left.
         if !done || sent > 0 && sent == rows.max_rows {
             self.bare(Bare::PortalSuspended);
             self.put_back(rows.name, Progress::Running(Box::new(execution)));
-            return Ok(Ok(()));
+            return Ok(());
         }
         self.send_notices()?;
         self.finish(rows.name, execution.tag(), rows.resumed.then_some(sent));
-        Ok(Ok(()))
+        Ok(())
     }
 
     /// Sends rows until the limit or the end; returns how many, and whether it was the end.
@@ -327,8 +371,11 @@ impl Connection {
         let mut sent = 0;
         loop {
             let wanted = if rows.max_rows == 0 { BATCH_ROWS } else { (rows.max_rows - sent).min(BATCH_ROWS) };
-            self.session.follow_deadline(execution);
-            let fetch = match self.input.attended(&self.seat, self.session.fetch(execution, wanted)).await {
+            let fetched = match execution.is_over() {
+                true => self.session.fetch_ready(execution, wanted),
+                false => Box::pin(self.fetch(execution, wanted)).await,
+            };
+            let fetch = match fetched {
                 Ok(fetch) => fetch,
                 Err(error) => return Ok(Err(error)),
             };
@@ -345,10 +392,16 @@ impl Connection {
                     return Ok(Err(error));
                 }
             }
+            self.session.recycle_rows(fetch.rows);
             if fetch.done || sent == rows.max_rows && rows.max_rows > 0 {
                 return Ok(Ok((sent, fetch.done)));
             }
         }
+    }
+
+    async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<Fetch> {
+        self.session.follow_deadline(execution);
+        self.input.attended(&self.seat, self.session.fetch(execution, max_rows)).await
     }
 
     /// Ends a portal. `sent` is the count for the tag of a resumed portal: only the rows of this Execute.

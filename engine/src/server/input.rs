@@ -11,11 +11,14 @@ use super::socket::Reader;
 use crate::error::{Error, SqlState};
 use bytes::{Buf, Bytes, BytesMut};
 use pgwire::messages::{copy, extendedquery, simplequery};
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::pin::pin;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
 
+/// The bytes of a message before its body.
+pub(super) const HEAD_BYTES: usize = 5;
 /// Minimum bytes that a read requests from the socket.
 const READ_BYTES: usize = 8 << 10;
 /// Longest startup packet and longest message of the small kinds, as in PostgreSQL.
@@ -45,15 +48,28 @@ impl Input {
 
     /// Takes the next message, if all of it has arrived.
     pub(super) fn frame(&mut self) -> Flow<Option<Frame>> {
-        let Some((&kind, rest)) = self.buffer.split_first() else { return Ok(None) };
+        let Some((kind, length)) = self.first_frame(&self.buffer)?.map(|(kind, body)| (kind, body.len())) else {
+            return Ok(None);
+        };
+        self.buffer.advance(HEAD_BYTES);
+        Ok(Some(Frame { kind, body: self.buffer.split_to(length).freeze() }))
+    }
+
+    /// The type and the body of the first message in `bytes`, if all of it is there.
+    pub(super) fn first_frame<'b>(&self, bytes: &'b [u8]) -> Flow<Option<(u8, &'b [u8])>> {
+        let Some((&kind, rest)) = bytes.split_first() else { return Ok(None) };
         let Some(length) = length_of(rest) else { return Ok(None) };
         let limit = if is_large_kind(kind) { self.max_message_bytes } else { SMALL_MESSAGE_BYTES };
-        let length = checked(length, 4, limit)?;
-        if rest.len() < length {
-            return Ok(None);
-        }
-        self.buffer.advance(5);
-        Ok(Some(Frame { kind, body: self.buffer.split_to(length - 4).freeze() }))
+        Ok(rest.get(4..checked(length, 4, limit)?).map(|body| (kind, body)))
+    }
+
+    /// Lends the buffer, so that messages can be read in place. The caller [gives the rest back](Input::give_back) before it waits.
+    pub(super) fn lend(&mut self) -> BytesMut {
+        std::mem::take(&mut self.buffer)
+    }
+
+    pub(super) fn give_back(&mut self, unread: BytesMut) {
+        self.buffer = unread;
     }
 
     /// The type of the next message, if it has begun to arrive.
@@ -63,14 +79,16 @@ impl Input {
 
     /// Waits for more bytes. Cancelling loses none.
     pub(super) async fn fill(&mut self) -> Flow<()> {
+        poll_fn(|task| self.poll_fill(task)).await
+    }
+
+    pub(super) fn poll_fill(&mut self, task: &mut Context<'_>) -> Poll<Flow<()>> {
         if self.buffer.is_empty() && self.buffer.capacity() > KEEP_BYTES {
             self.buffer = BytesMut::with_capacity(READ_BYTES);
         }
         self.buffer.reserve(READ_BYTES.max(self.buffer.len() / 2));
-        match self.half.read_buf(&mut self.buffer).await? {
-            0 => Err(Ending::Gone),
-            _ => Ok(()),
-        }
+        let count = ready!(pin!(self.half.read_buf(&mut self.buffer)).poll(task))?;
+        Poll::Ready(if count == 0 { Err(Ending::Gone) } else { Ok(()) })
     }
 }
 

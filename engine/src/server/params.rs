@@ -4,8 +4,14 @@ use super::frontend::{Bind, Format, utf8, violation};
 use crate::error::{Error, Result};
 use quorate_types::{Encoding, Type, TypeContext, Value};
 
-/// The values of a Bind message for a statement with parameters of these types.
-pub(super) fn decode(bind: &Bind<'_>, types: &[Type], encoding: Encoding, ctx: &TypeContext) -> Result<Vec<Value>> {
+/// The values of a Bind message for a statement with parameters of these types. `values` is an empty list to fill.
+pub(super) fn decode(
+    bind: &Bind<'_>,
+    types: &[Type],
+    encoding: Encoding,
+    ctx: &TypeContext,
+    mut values: Vec<Value>,
+) -> Result<Vec<Value>> {
     let given = bind.params.len();
     if let Some(formats) = bind.param_formats.count()
         && formats != given
@@ -15,7 +21,7 @@ pub(super) fn decode(bind: &Bind<'_>, types: &[Type], encoding: Encoding, ctx: &
     if given != types.len() {
         return Err(wrong_count(bind.statement, given, types.len()));
     }
-    let mut values = Vec::with_capacity(given);
+    values.reserve(given);
     for (index, (bytes, ty)) in bind.params.iter().zip(types).enumerate() {
         let format = bind.param_formats.get(index);
         let decoded = value(*bytes, format, ty, encoding, ctx);

@@ -9,10 +9,12 @@
 //! ```
 
 use super::encode::needs_context;
+use super::encoding::Encoding;
 use super::frontend::Formats;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{Prepared, Progress, Session};
 use ahash::AHashMap;
+use parking_lot::Mutex;
 use quorate_types::Type;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,12 +28,27 @@ pub(super) struct Statement {
     pub(super) params_need_context: bool,
     /// Whether writing its rows depends on the session.
     pub(super) rows_need_context: bool,
+    /// Its last RowDescription, for drivers that ask before each Execute. The mutex is never contended.
+    pub(super) description: Mutex<Option<Description>>,
+}
+
+/// An encoded RowDescription, with all that it depends on besides its statement.
+#[derive(Debug)]
+pub(super) struct Description {
+    pub(super) formats: Formats,
+    pub(super) encoding: Encoding,
+    pub(super) message: Box<[u8]>,
 }
 
 impl Statement {
     /// A text without a statement.
     pub(super) fn empty() -> Statement {
-        Statement { prepared: None, params_need_context: false, rows_need_context: false }
+        Statement {
+            prepared: None,
+            params_need_context: false,
+            rows_need_context: false,
+            description: Mutex::default(),
+        }
     }
 
     pub(super) fn new(prepared: Arc<Prepared>) -> Statement {
@@ -41,6 +58,7 @@ impl Statement {
             rows_need_context: prepared.declared.is_some()
                 || prepared.columns.iter().flat_map(|columns| columns.iter()).any(|c| needs_context(&(&c.ty).into())),
             prepared: Some(prepared),
+            description: Mutex::default(),
         }
     }
 }
@@ -126,6 +144,15 @@ impl Names {
 
     pub(super) fn remove_portal(&mut self, name: &str) -> Option<Portal> {
         if name.is_empty() { self.unnamed.take() } else { self.portals.remove(name) }
+    }
+
+    pub(super) fn has_named_portals(&self) -> bool {
+        !self.portals.is_empty()
+    }
+
+    /// Whether the unnamed portal is suspended, and so has to be closed when it ends.
+    pub(super) fn is_unnamed_running(&self) -> bool {
+        self.unnamed.as_ref().is_some_and(|portal| matches!(portal.progress, Progress::Running(_)))
     }
 
     /// Removes any one portal.

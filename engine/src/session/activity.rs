@@ -6,10 +6,9 @@
 //! ```
 //! A portal that is suspended counts as a statement that ends there.
 
-use super::statement::execution::{ExecuteMode, Execution};
+use super::statement::execution::Execution;
 use super::{Prepared, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
-use crate::sql::types::Value;
 use quorate_exec::monitor::{Finished, Shape, SlowStatement, State};
 use quorate_net::runtime::Instant;
 use quorate_txn::Gate;
@@ -55,19 +54,6 @@ impl Session {
         let now = self.gateway.runtime.now();
         self.state.activity.begin(text, now);
         self.measure.shown = Some(now);
-    }
-
-    /// Runs a statement that has a plan.
-    pub(super) async fn execute_planned(
-        &mut self,
-        prepared: &Arc<Prepared>,
-        params: Vec<Value>,
-        mode: ExecuteMode,
-    ) -> Result<Execution, Error> {
-        self.begin_measure(prepared);
-        let result = self.run_admitted(prepared, params, mode).await;
-        self.measured(&result);
-        result
     }
 
     /// Begins to measure a statement. One that runs another, as EXECUTE does, is replaced by that.

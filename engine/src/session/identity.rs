@@ -7,7 +7,8 @@
 //! change, so that a role may be renamed meanwhile. Rights are those of the newest catalog (`transaction/rights.rs`): a
 //! revocation applies from the next statement on, also to reads of the past.
 //!
-//! Invariant: each statement that is planned passes [`Session::permit`] before it runs.
+//! Invariant: each statement that is planned passes [`Session::permit`] before it runs, or has passed it under the same stamp
+//! (`statement/stamp.rs`).
 
 use super::Session;
 use crate::error::{Error, SqlState};
@@ -92,6 +93,7 @@ impl Session {
         if let Some(view) = self.rights_view().cloned().or_else(|| self.gateway.catalog.latest()) {
             self.identify(&view);
         }
+        self.environment.release_settings();
     }
 
     /// Looks up the roles, their rights, and the search path.

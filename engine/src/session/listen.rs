@@ -28,9 +28,14 @@ impl Session {
         if self.block.is_some() { Ok(None) } else { self.inbox().take() }
     }
 
+    /// Whether a notification could be handed to the client before its next statement.
+    pub(crate) fn awaits_notifications(&self) -> bool {
+        self.block.is_none() && self.state.channels.listens()
+    }
+
     /// Returns when [`Session::notification`] has something to return.
     pub(crate) async fn notified(&self) {
-        if self.block.is_some() || !self.state.channels.listens() {
+        if !self.awaits_notifications() {
             return std::future::pending().await;
         }
         self.inbox().filled().await;

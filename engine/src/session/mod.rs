@@ -27,7 +27,7 @@
 //! BACKUP and RESTORE are in `backup/statement/` beside this folder, and the statements on subscriptions in `subscription/`.
 //!
 //! For example, `UPDATE account SET balance = 0 WHERE id = 7` arrives outside a block. `statement/prepared.rs` turns
-//! its literals into parameters and finds the plan in the cache. `statement/execution.rs` has `transaction/block.rs`
+//! its literals into parameters and finds the plan in the cache. `statement/steps.rs` has `transaction/begin.rs`
 //! open an implicit transaction, runs the plan and commits. If that fails with 40001, the client has seen nothing yet,
 //! so the statement is run again. The client gets only `UPDATE 1`.
 //!
@@ -40,7 +40,8 @@
 //!   [`Session::sync`] at Sync. A portal is an [`Execution`] that the server keeps; fetching with a limit suspends it.
 //!
 //! Calls that reach most of the engine return boxed futures, here and in [`crate::node`]: the code of an async function
-//! is compiled into every crate that awaits it, while that of a boxed one stays here.
+//! is compiled into every crate that awaits it, while that of a boxed one stays here. The embedded API and the listener call
+//! `start_statement` in place of `execute`, which makes that future only if the statement must wait.
 //!
 //! Invariant: a statement outside a block that fails leaves nothing behind.
 //! Invariant: nothing is run again after a row of it has left the session.
@@ -81,8 +82,8 @@ pub use result::{ColumnDesc, CommandTag, CopyFormat, Fetch, Notice, ResultSink, 
 pub(crate) use sender::{NewSlot, SnapshotUse};
 pub use state::{Session, StartupParams, TransactionStatus};
 pub(crate) use statement::declared::{Declared, column_type};
-pub(crate) use statement::execution::failed_transaction;
 pub use statement::execution::{ExecuteMode, Execution};
+pub(crate) use statement::execution::{Started, failed_transaction};
 pub use statement::prepared::Prepared;
 
 #[cfg(test)]

@@ -40,6 +40,11 @@ impl CommandTag {
         CommandTag { verb: verb.into(), rows: Some(rows) }
     }
 
+    /// The text between verb and count. That of INSERT has the OID of the new row, which is always 0.
+    pub(crate) fn before_count(&self) -> &'static str {
+        if self.verb == "INSERT" { " 0 " } else { " " }
+    }
+
     /// Rows changed by INSERT, UPDATE, DELETE and COPY; 0 for all others.
     pub fn affected(&self) -> u64 {
         match self.verb.as_ref() {
@@ -51,10 +56,9 @@ impl CommandTag {
 
 impl fmt::Display for CommandTag {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.verb.as_ref(), self.rows) {
-            ("INSERT", Some(rows)) => write!(f, "INSERT 0 {rows}"),
-            (verb, Some(rows)) => write!(f, "{verb} {rows}"),
-            (verb, None) => f.write_str(verb),
+        match self.rows {
+            Some(rows) => write!(f, "{}{}{rows}", self.verb, self.before_count()),
+            None => f.write_str(&self.verb),
         }
     }
 }

@@ -7,20 +7,22 @@ use super::identity::Identity;
 use super::login::too_many;
 use super::statement::environment::Environment;
 use super::statement::named::NamedStatement;
+use super::statement::stamp::StampedPlans;
 use super::temporary::Temporary;
 use super::transaction::block::Block;
 use super::transaction::commit_trace::LastCommit;
-use super::{CancelHandle, Gateway, Notice};
+use super::{CancelHandle, Gateway, Notice, Row};
 use crate::error::{Error, SqlState};
 use crate::sql::types::{ObjectKind, TextStyle};
 use quorate_exec::catalog::store;
 use quorate_exec::monitor::Activity;
 use quorate_exec::settings::Settings;
 use quorate_exec::statistics::SessionStatistics;
-use quorate_exec::{SessionLists, SessionMemory, SessionSequences, SessionState};
+use quorate_exec::{PointRun, SessionLists, SessionMemory, SessionSequences, SessionState};
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::{CatalogView, DatabaseId, SearchPath};
 use quorate_storage::mutation::planted;
+use quorate_txn::Attempt;
 use quorate_txn::jobs::Job;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -91,11 +93,17 @@ pub struct Session {
     pub(super) state: Arc<SessionState>,
     /// The statement that runs, or ran last.
     pub(super) job: Arc<Job>,
+    /// The transaction that `job` is registered with.
+    job_attempt: Option<Attempt>,
     pub(super) measure: Measure,
     pub(super) memory: Arc<SessionMemory>,
     pub(crate) path: Arc<SearchPath>,
     pub(super) temporary: Option<Temporary>,
     pub(super) environment: Environment,
+    pub(super) stamped: StampedPlans,
+    pub(super) point: PointRun,
+    /// The list of rows of an earlier result, with at most one empty row, for the next result to fill.
+    pub(super) spare_rows: Vec<Row>,
     /// The settings that were last reported to the client.
     told: Option<Arc<Settings>>,
     /// The last transaction that committed.
@@ -132,8 +140,11 @@ impl Session {
         settings.charge_to(memory.clone());
         let enters = params.process_id == 0;
         let backend = enters.then(|| gateway.backends.enter(cancel.clone())).flatten();
+        let process_id = backend.as_ref().map_or(params.process_id, |backend| backend.process_id);
+        let user: Arc<str> = params.user.into();
         Session {
-            job: Job::new(0, Arc::default(), Arc::default(), gateway.runtime.now()),
+            job: Job::new(process_id, user.clone(), Arc::default(), gateway.runtime.now()),
+            job_attempt: None,
             memory,
             state: Arc::new(SessionState::new(
                 gateway.client.clone(),
@@ -144,11 +155,11 @@ impl Session {
             )),
             measure: Measure::default(),
             gateway,
-            user: params.user.into(),
+            user,
             identity: Identity::default(),
             database: params.database.into(),
             database_id: DatabaseId::default(),
-            process_id: backend.as_ref().map_or(params.process_id, |backend| backend.process_id),
+            process_id,
             backend,
             startup: params.settings,
             settings: Arc::new(settings),
@@ -164,6 +175,9 @@ impl Session {
             path: Arc::new(path),
             temporary: None,
             environment: Environment::default(),
+            stamped: StampedPlans::default(),
+            point: PointRun::default(),
+            spare_rows: Vec::new(),
             told: None,
             last_commit: None,
             deadline: Default::default(),
@@ -309,8 +323,18 @@ impl Session {
     /// Starts the job of a statement in the open transaction.
     pub(super) fn begin_job(&mut self, statement: Arc<str>, now: Instant) {
         let statement = if planted("statement-text-copied") { Arc::from(&*statement) } else { statement };
-        self.job = Job::new(self.process_id, self.user.clone(), statement, now);
-        if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
+        if self.job.is_running() {
+            // A portal or a cursor still counts its rows there.
+            self.job = Job::new(self.process_id, self.user.clone(), statement, now);
+            self.job_attempt = None;
+        } else {
+            self.job.restart(statement, now);
+        }
+        // Registering takes a lock of the whole node.
+        if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
+            && self.job_attempt != Some(txn.attempt())
+        {
+            self.job_attempt = Some(txn.attempt());
             txn.works_on(self.job.clone());
         }
     }

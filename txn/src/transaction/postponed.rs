@@ -125,6 +125,11 @@ impl Transaction {
         Ok(None)
     }
 
+    /// Whether [`Transaction::take_postponed`] has anything to do.
+    pub fn is_postponing(&self) -> bool {
+        self.postponed.is_some()
+    }
+
     pub(super) fn has_postponed(&self) -> bool {
         self.postponed.as_ref().is_some_and(|postponed| !postponed.locks.is_empty())
     }

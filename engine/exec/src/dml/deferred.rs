@@ -140,7 +140,11 @@ impl Deferred {
 
     /// Clears everything at the end of the transaction.
     pub fn clear(&self) {
-        *self.log.lock() = Log::default();
+        let mut log = self.log.lock();
+        let Log { checks, settings, taken, memory } = &*log;
+        if memory.is_some() || !(checks.is_empty() && settings.is_empty() && taken.is_empty()) {
+            *log = Log::default();
+        }
     }
 
     /// The constraints that SET CONSTRAINTS names, each with its schema if that is given; `None` is ALL.

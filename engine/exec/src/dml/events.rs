@@ -131,6 +131,12 @@ impl Work {
 }
 
 impl Events {
+    /// Whether it may differ from a new one.
+    pub(crate) fn is_used(&self) -> bool {
+        let Events { queue, later, checks, searches, source, statements } = self;
+        queue.capacity() + later.capacity() + checks > 0 || searches + source > 0 || !statements.is_empty()
+    }
+
     pub(super) fn len(&self) -> usize {
         self.queue.len()
     }

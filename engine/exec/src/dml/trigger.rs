@@ -69,6 +69,10 @@ struct Statement {
 }
 
 impl Statements {
+    pub(super) fn is_empty(&self) -> bool {
+        self.all.is_empty() && self.open.is_empty()
+    }
+
     /// Whether this is a statement trigger that has been queued again since.
     pub(super) fn is_replaced(&self, queued: &Queued) -> bool {
         !queued.firing.trigger().for_each_row && self.all[queued.statement.0].ends != queued.statement.1

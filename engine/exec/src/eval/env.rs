@@ -22,6 +22,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// An environment that is used again keeps room for so many parameters.
+const KEPT_PARAMS: usize = 64;
+
 /// Facts of a session that stay the same while a statement runs.
 #[derive(Clone)]
 pub struct Facts {
@@ -112,7 +115,7 @@ pub struct Env {
     /// The session.
     pub facts: Arc<Facts>,
     /// Keeps the statement in SHOW JOBS.
-    _running: Running,
+    running: Option<Running>,
     /// Compiled patterns.
     pub regexes: Regexes,
     /// Values of the [`Expr::Share`]s under evaluation, the innermost last.
@@ -229,7 +232,7 @@ impl Env {
             types,
             statement_time,
             memory: facts.memory.reserve("the rows of a statement"),
-            _running: facts.job.run(),
+            running: Some(facts.job.run()),
             facts,
             regexes: Regexes::default(),
             shared: RefCell::default(),
@@ -245,6 +248,63 @@ impl Env {
             batching: None,
             profile: None,
         }
+    }
+
+    /// Drops all that the statement has left, so that the session can [restart](Env::restart) it for the next one.
+    pub fn clear(&mut self) {
+        // Every field is named, so that a new one has to say whether it outlasts a statement.
+        let Env {
+            params,
+            init,
+            snapshot,
+            outer,
+            outer_values,
+            running,
+            regexes,
+            shared,
+            operands,
+            kept,
+            memory,
+            effects,
+            events,
+            row_by_row,
+            asked_rows,
+            nesting,
+            batching,
+            profile,
+            // The session sets these.
+            types: _,
+            statement_time: _,
+            facts: _,
+            settings: _,
+            is_alone: _,
+        } = self;
+        params.clear();
+        params.shrink_to(KEPT_PARAMS);
+        release(init);
+        release(outer);
+        release(outer_values);
+        release(shared.get_mut());
+        if !kept.is_empty() {
+            *kept = Kept::default();
+        }
+        if events.is_used() {
+            *events = Events::default();
+        }
+        memory.clear();
+        *regexes = Regexes::default();
+        *operands = Default::default();
+        *effects.get_mut() = Effects::default();
+        *nesting = Default::default();
+        *running = None;
+        (*batching, *profile) = (None, None);
+        (*snapshot, *row_by_row, *asked_rows) = (None, false, None);
+    }
+
+    /// Begins another statement after [`Env::clear`]. The facts must be those of that statement.
+    pub fn restart(&mut self, params: &[Value]) {
+        self.params.extend_from_slice(params);
+        self.running = Some(self.facts.job.run());
     }
 
     /// Replaces the parameters, and forgets the values that were computed from them.
@@ -286,6 +346,13 @@ impl Env {
         }
         let effects = self.effects.borrow();
         effects.settings.as_ref().unwrap_or(&self.settings).get(name).map(str::to_owned)
+    }
+}
+
+/// Frees a list, which most statements have not used.
+fn release<T>(list: &mut Vec<T>) {
+    if list.capacity() > 0 {
+        *list = Vec::new();
     }
 }
 

@@ -53,7 +53,12 @@ impl SessionStatistics {
 
     /// The transaction has ended. Statistics of its own stay if it has committed, until those of the committed rows are stored.
     pub fn end_transaction(&self, committed: bool) {
-        let Open { written, analyzed } = std::mem::take(&mut *self.open.lock());
+        let mut open = self.open.lock();
+        if open.written.is_empty() && open.analyzed.is_empty() {
+            return;
+        }
+        let Open { written, analyzed } = std::mem::take(&mut *open);
+        drop(open);
         written.into_iter().filter(|_| committed).for_each(|(id, written)| self.node.count(id, written));
         for id in analyzed {
             let State { tables, due, .. } = &mut *self.node.state.lock();

@@ -47,7 +47,7 @@ impl Inner {
             let message = if to { "copy_out takes COPY ... TO STDOUT" } else { "copy_in takes COPY ... FROM STDIN" };
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message));
         }
-        let prepared = self.prepare(sql, &[]).await?;
+        let prepared = self.prepare(sql).await?;
         self.busy = true;
         let started = self.session.execute(&prepared, Vec::new(), ExecuteMode::Autocommit).await;
         started.or_else(|error| self.settle(Err(error)))

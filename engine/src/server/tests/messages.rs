@@ -38,6 +38,46 @@ async fn a_limit_that_is_reached_suspends() {
 }
 
 #[tokio::test]
+async fn a_kept_description_follows_formats_and_encoding() {
+    let server = Server::start().await;
+    let mut raw = Raw::connect(&server).await;
+    let parse = message(b'P', "s\0SELECT 1 AS é\0\0\0".as_bytes());
+    converse(&mut raw, &[(&[parse, SYNC.to_vec()], "1 Z(I)")]).await;
+    for (encoding, format, name) in
+        [("UTF8", 0, "é".as_bytes()), ("UTF8", 1, "é".as_bytes()), ("LATIN1", 1, &b"\xe9"[..])]
+    {
+        raw.send(query(&format!("SET client_encoding = '{encoding}'"))).await;
+        raw.until(b'Z').await;
+        let bind = message(b'B', &[0, b's', 0, 0, 0, 0, 0, 0, 1, 0, format]);
+        for _ in 0..2 {
+            raw.send([bind.clone(), message(b'D', b"P\0"), SYNC.to_vec()].concat()).await;
+            let description = raw.bytes_until(b'T').await;
+            assert!(description[2..].starts_with(name) && description.last() == Some(&format), "{description:?}");
+            assert_eq!(raw.until(b'Z').await, "Z(I)");
+        }
+    }
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn messages_are_answered_wherever_the_reads_of_the_socket_cut_them() {
+    let server = Server::start().await;
+    let mut raw = Raw::connect(&server).await;
+    let parse = message(b'P', b"s\0SELECT $1::int\0\0\0");
+    converse(&mut raw, &[(&[parse, SYNC.to_vec()], "1 Z(I)")]).await;
+    let request = |number: u32| {
+        let value = number.to_string();
+        let bind = [&b"\0s\0\0\0\0\x01\0\0\0"[..], &[value.len() as u8], value.as_bytes(), &[0, 0]].concat();
+        [message(b'B', &bind), message(b'D', b"P\0"), execute(0), SYNC.to_vec()].concat()
+    };
+    raw.send((0..500).flat_map(request).collect::<Vec<u8>>()).await;
+    for number in 0..500 {
+        assert_eq!(raw.until(b'Z').await, format!("2 T D({number}) C(SELECT 1) Z(I)"));
+    }
+    server.stop().await;
+}
+
+#[tokio::test]
 async fn a_suspended_portal_is_refused_in_a_failed_transaction() {
     let server = Server::start().await;
     let mut raw = Raw::connect(&server).await;

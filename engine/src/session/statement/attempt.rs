@@ -1,9 +1,10 @@
 //! The attempts at a statement: each gets an S and a plan, runs, and commits if it stands alone. A conflict leads to the next one
-//! as long as the client has seen nothing of the transaction.
+//! as long as the client has seen nothing of the transaction. The steps that need no wait are in `steps.rs`.
 
 use super::execution::{Attempted, ExecuteMode, Execution};
-use super::prepared::Prepared;
+use super::prepared::{Planned, Prepared};
 use super::rivals::Rivals;
+use super::steps::{Attempt, Step};
 use crate::error::{Error, SqlState};
 use crate::session::Session;
 use crate::session::transaction::begin::{Purpose, Start};
@@ -11,10 +12,9 @@ use crate::session::transaction::newer_catalog::{NewerCatalog, is_unknown_name};
 use crate::session::transaction::retry_hint::with_retry_hint;
 use crate::sql::types::Value;
 use quorate_net::Backoff;
-use quorate_net::runtime::{Instant, boxed};
-use quorate_planner::plan::PlanBody;
+use quorate_net::runtime::boxed;
 use quorate_txn::trace::counting_oracle_requests;
-use quorate_txn::{First, Mark, Scope};
+use quorate_txn::{Mark, Scope};
 use quorate_types::error::wants_restart;
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,12 +39,70 @@ struct History {
 }
 
 impl Session {
+    /// Makes attempts until one succeeds or the statement must fail. `begun` is the first one, if plain calls have begun it.
     pub(in crate::session) async fn run_attempts(
         &mut self,
         prepared: &Arc<Prepared>,
-        params: Vec<Value>,
+        params: &[Value],
         mode: ExecuteMode,
+        begun: Option<(Attempt, Step)>,
     ) -> Result<Execution, Error> {
+        let (mut attempt, mut step) = match begun {
+            Some(begun) => begun,
+            None => (self.before_attempts(prepared, params, mode).await?, Step::Begin),
+        };
+        let (mut count, mut history, is_call) = (0, History::default(), prepared.statement.kind.is_call());
+        loop {
+            count += 1;
+            let attempted = if prepared.analyzed().is_some() {
+                boxed(|| counting_oracle_requests(self.attempt(prepared, params, &mut attempt, step, &mut history)))
+                    .await
+            } else {
+                self.attempt(prepared, params, &mut attempt, step, &mut history).await
+            };
+            attempt.running = None;
+            // The first retry follows at once, so the S of its restart is still fresh.
+            let is_restarted = matches!(&attempted, Err(Failed { error, again: true }) if wants_restart(error));
+            attempt.start = match attempt.start {
+                Start::Call => Start::Call,
+                _ if count == 1 && is_restarted && !is_call => Start::Keep,
+                _ => Start::Ask,
+            };
+            if matches!(attempted, Err(Failed { again: true, .. })) {
+                self.state.keeper.undo_statement();
+            }
+            self.state.keeper.settle().await;
+            match attempted {
+                // A procedure has already committed part of its work.
+                _ if is_call && self.state.call_goes_on(attempted.is_ok()) => {
+                    (count, attempt.notices, history) = (0, self.notices.len(), History::default())
+                }
+                Ok(execution) => return Ok(execution),
+                Err(Failed { again: true, error }) if count < ATTEMPTS => {
+                    self.before_retry(count, &error, &mut history).await?
+                }
+                Err(Failed { error, again }) => {
+                    if again {
+                        self.statement_failed(None, &error).await;
+                    }
+                    return Err(with_retry_hint(error, attempt.has_read_committed).with_attempts(count));
+                }
+            }
+            // The client gets only the notices of the last attempt.
+            self.notices.truncate(attempt.notices);
+            (attempt.now, attempt.is_first) = (self.gateway.runtime.now(), self.is_before_first_statement());
+            (attempt.is_retry, step) = (true, Step::Begin);
+        }
+    }
+
+    /// Refuses a statement that cannot run, or else returns its first attempt.
+    #[crate::boxed]
+    async fn before_attempts(
+        &mut self,
+        prepared: &Prepared,
+        params: &[Value],
+        mode: ExecuteMode,
+    ) -> Result<Attempt, Error> {
         self.refuse_in_failed(&prepared.statement.kind)?;
         if params.len() != prepared.param_types.len() {
             let message = format!(
@@ -56,52 +114,11 @@ impl Session {
             return Err(Error::new(SqlState::PROTOCOL_VIOLATION, message));
         }
         self.end_left_statement().await?;
-        let alone = mode == ExecuteMode::Autocommit && self.block.is_none();
-        let (mut attempt, mut notices, is_call) = (0, self.notices.len(), prepared.statement.kind.is_call());
-        if is_call {
-            self.state.reset_call(alone);
+        let attempt = self.first_attempt(prepared, mode);
+        if prepared.statement.kind.is_call() {
+            self.state.reset_call(attempt.alone);
         }
-        let (mut began, mut start) = (self.began(), self.first_start(prepared, alone));
-        let (mut history, has_read_committed) = (History::default(), self.has_read_committed());
-        loop {
-            attempt += 1;
-            let now = began.take().unwrap_or_else(|| self.gateway.runtime.now());
-            // The client gets only the notices of the last attempt.
-            self.notices.truncate(notices);
-            let attempted = if prepared.analyzed().is_some() {
-                boxed(|| counting_oracle_requests(self.attempt(prepared, &params, alone, start, now, &mut history)))
-                    .await
-            } else {
-                self.attempt(prepared, &params, alone, start, now, &mut history).await
-            };
-            // The first retry follows at once, so the S of its restart is still fresh.
-            let is_restarted = matches!(&attempted, Err(Failed { error, again: true }) if wants_restart(error));
-            start = match start {
-                Start::Call => start,
-                _ if attempt == 1 && is_restarted && !is_call => Start::Keep,
-                _ => Start::Ask,
-            };
-            if matches!(attempted, Err(Failed { again: true, .. })) {
-                self.state.keeper.undo_statement();
-            }
-            self.state.keeper.settle().await;
-            match attempted {
-                // A procedure has already committed part of its work.
-                _ if is_call && self.state.call_goes_on(attempted.is_ok()) => {
-                    (attempt, notices, history) = (0, self.notices.len(), History::default())
-                }
-                Ok(execution) => return Ok(execution),
-                Err(Failed { again: true, error }) if attempt < ATTEMPTS => {
-                    self.before_retry(attempt, &error, &mut history).await?
-                }
-                Err(Failed { error, again }) => {
-                    if again {
-                        self.statement_failed(None, &error).await;
-                    }
-                    return Err(with_retry_hint(error, has_read_committed).with_attempts(attempt));
-                }
-            }
-        }
+        Ok(attempt)
     }
 
     /// Commits a standalone statement whose rows were abandoned before their end, so that later statements do not join
@@ -131,85 +148,71 @@ impl Session {
         Ok(())
     }
 
-    /// One attempt: runs the statement, and commits it if it stands alone and is over.
+    /// One attempt from `step` on: runs the statement, and commits it if it stands alone and is over.
     async fn attempt(
         &mut self,
         prepared: &Arc<Prepared>,
         params: &[Value],
-        alone: bool,
-        start: Start,
-        now: Instant,
+        attempt: &mut Attempt,
+        mut step: Step,
         history: &mut History,
     ) -> Result<Execution, Failed> {
-        if let Err(error) = self.read_as_of(prepared.statement.as_of) {
-            return Err(Box::pin(self.failed_attempt(None, error, false)).await);
-        }
-        // Only a transaction's first statement can be retried here: earlier ones cannot be run again.
-        let begins = self.block.as_ref().is_none_or(|block| block.statements == 0);
-        let first = match (prepared.kind_to_run().is_dml(), alone) {
-            (false, _) => First::Read,
-            (true, false) => First::Write,
-            (true, true) => First::OnlyWrite,
-        };
-        if let Err(error) = self.ensure_transaction_of(first, start, Purpose::Statement, now).await {
-            // A wait for the catalog that was stopped leaves the transaction to its savepoints.
-            let mark = self.mark().filter(|_| error.is(SqlState::QUERY_CANCELED));
-            return Err(Box::pin(self.failed_attempt(mark, error, begins)).await);
-        }
-        if let Some(block) = &mut self.block {
-            block.alone = alone;
-            block.found = None;
-        }
-        self.begin_job(Arc::clone(&prepared.sql), now);
-        let _running = self.job.run();
-        let mark = self.mark();
-        let result = match self.plan_for(prepared, params) {
-            Ok(planned) => match self.permit(&planned) {
-                Ok(()) => {
-                    if planned.closed.is_none()
-                        && let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
-                    {
-                        txn.uses(&planned.relied);
-                    }
-                    let attempted = self.guarded(&planned, params).await;
+        loop {
+            let has_declined = matches!(step, Step::Run(_));
+            step = match step {
+                Step::Begin => {
+                    self.begin_waiting(prepared, attempt).await?;
+                    self.plan_attempt(prepared, params, attempt)
+                }
+                Step::Enter(planned) | Step::Run(planned) => {
+                    let attempted = self.guarded(&planned, params, has_declined).await;
                     if let Some(rivals) = &mut history.rivals {
                         self.note_contested(rivals, &planned);
                     }
-                    attempted.map(|attempted| (planned, attempted))
+                    attempted.map_or_else(Step::Fail, |attempted| self.conclude(planned, attempted, attempt.alone))
                 }
-                Err(error) => Err(error),
-            },
-            Err(error) if prepared.has_outdated_literals(&error) => return Err(Failed { error, again: false }),
-            Err(error) => Err(error),
-        };
-        let (planned, attempted) = match result {
-            Ok(done) => done,
-            Err(error) if !alone && !history.has_newer_catalog && is_unknown_name(&error) => {
-                return Err(self.failed_on_name(mark, error, begins, history).await);
-            }
-            Err(error) => return Err(Box::pin(self.failed_attempt(mark, error, begins)).await),
-        };
-        if let Some(block) = &mut self.block {
-            block.statements += 1;
-            block.has_queried |= !matches!(planned.program.plan.body, PlanBody::LockTables { .. });
-        }
-        let streaming = matches!(attempted, Attempted::Streaming(..) | Attempted::CopyIn(_));
-        if alone && !streaming {
-            let start = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(|txn| txn.start_id());
-            if let Err(error) = self.commit_unsettled().await {
-                self.state.keeper.undo_statement();
-                let again = error.is_retryable();
-                if again {
-                    self.open_block(false, Default::default());
-                    if let Some(block) = &mut self.block {
-                        block.start = start;
-                    }
+                Step::Commit(planned, attempted) => return self.commit_alone(&planned, attempted).await,
+                Step::Fail(error) if !attempt.alone && !history.has_newer_catalog && is_unknown_name(&error) => {
+                    return Err(self.failed_on_name(attempt.mark, error, attempt.is_first, history).await);
                 }
-                return Err(Failed { error, again });
+                Step::Fail(error) => {
+                    return Err(Box::pin(self.failed_attempt(attempt.mark, error, attempt.is_first)).await);
+                }
+                Step::Refuse(error) => return Err(Failed { error, again: false }),
+                Step::Over(execution) => return Ok(execution),
             }
         }
-        let mode = if alone { ExecuteMode::Autocommit } else { ExecuteMode::Pipelined };
-        Ok(self.execution(&planned, attempted, mode))
+    }
+
+    /// Waits for the transaction and the S of an attempt.
+    async fn begin_waiting(&mut self, prepared: &Prepared, attempt: &Attempt) -> Result<(), Failed> {
+        if let Err(error) = self.read_as_of(prepared.statement.as_of) {
+            return Err(Box::pin(self.failed_attempt(None, error, false)).await);
+        }
+        let first = prepared.first_operation(attempt.alone);
+        let Err(error) = self.ensure_transaction_of(first, attempt.start, Purpose::Statement, attempt.now).await else {
+            return Ok(());
+        };
+        // A wait for the catalog that was stopped leaves the transaction to its savepoints.
+        let mark = self.mark().filter(|_| error.is(SqlState::QUERY_CANCELED));
+        Err(Box::pin(self.failed_attempt(mark, error, attempt.is_first)).await)
+    }
+
+    /// Commits a statement that is a transaction of its own.
+    async fn commit_alone(&mut self, planned: &Planned, attempted: Attempted) -> Result<Execution, Failed> {
+        let start = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(|txn| txn.start_id());
+        let Err(error) = self.commit_unsettled().await else {
+            return Ok(self.execution(planned, attempted, ExecuteMode::Autocommit));
+        };
+        self.state.keeper.undo_statement();
+        let again = error.is_retryable();
+        if again {
+            self.open_block(false, Default::default());
+            if let Some(block) = &mut self.block {
+                block.start = start;
+            }
+        }
+        Err(Failed { error, again })
     }
 
     /// The error to show the client. It is replaced if it may stem from speculatively read rows that will never be

@@ -151,7 +151,7 @@ impl Session {
     async fn execute_named(&mut self, call: ExecuteCall<'_>, mode: ExecuteMode) -> Result<Execution, Error> {
         let prepared = self.named(call.name)?;
         let params = self.arguments_of(&prepared, call).await?;
-        self.execute_planned(&prepared, params, mode).await
+        self.execute_planned(&prepared, &params, mode).await
     }
 
     /// CREATE TABLE ... AS EXECUTE: runs CREATE TABLE ... AS with the text of the prepared query.
@@ -171,7 +171,7 @@ impl Session {
         let statement = self.parse(&sql).map_err(Error::without_span)?.pop().unwrap_or_else(Statement::nothing);
         let given = self.parameter_types(&prepared).iter().cloned().map(Some).collect();
         let create = self.analyse(sql.into(), statement, given, false).await.map_err(Error::without_span)?;
-        self.execute_planned(&create, params, mode).await
+        self.execute_planned(&create, &params, mode).await
     }
 
     /// EXPLAIN EXECUTE: shows the plan that EXECUTE would run.
@@ -199,11 +199,11 @@ impl Session {
         };
         if matches!(prepared.statement.kind, StatementKind::Sql(_)) && prepared.statement.as_of.is_none() {
             let explained = Arc::new(Prepared::explaining(prepared.clone(), prepared.sql.clone(), statement));
-            return self.execute_planned(&explained, params, mode).await;
+            return self.execute_planned(&explained, &params, mode).await;
         }
         let given = self.parameter_types(&prepared).iter().cloned().map(Some).collect();
         let explained = self.analyse(prepared.sql.clone(), statement, given, false).await?;
-        self.execute_planned(&explained, params, mode).await
+        self.execute_planned(&explained, &params, mode).await
     }
 
     /// Evaluates the arguments of a prepared statement, and checks their number.

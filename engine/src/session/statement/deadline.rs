@@ -87,8 +87,11 @@ impl Session {
 
     /// Runs work of the statement that does not wait, unless it is cancelled or takes too long.
     pub(super) fn watched<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
-        let interrupt = Interrupt::new(self.gateway.runtime.clone(), self.cancel.signals(), self.deadline.at);
-        interrupt.watch_sync(work).map_err(|error| told_why(error, &self.cancel))
+        self.interrupt().watch_sync(work).map_err(|error| told_why(error, &self.cancel))
+    }
+
+    pub(super) fn interrupt(&self) -> Interrupt {
+        Interrupt::new(self.gateway.runtime.clone(), self.cancel.signals(), self.deadline.at)
     }
 
     pub(in crate::session) fn parse(&self, sql: &str) -> Result<Vec<Statement>, Error> {

@@ -77,16 +77,16 @@ impl Session {
     pub(super) async fn execute_imported(
         &mut self,
         prepared: &Arc<Prepared>,
-        params: Vec<Value>,
+        params: &[Value],
         mode: ExecuteMode,
     ) -> Result<Execution, Error> {
         self.refuse_in_failed(&prepared.statement.kind)?;
-        let mut imported = self.import(prepared, &params);
+        let mut imported = self.import(prepared, params);
         if imported.is_err() {
-            imported = self.read_catalog().await.and_then(|()| self.import(prepared, &params));
+            imported = self.read_catalog().await.and_then(|()| self.import(prepared, params));
         }
         let params = imported.inspect_err(|_| self.fail())?;
-        self.execute_planned(prepared, params, mode).await
+        self.execute_planned(prepared, &params, mode).await
     }
 
     fn import(&self, prepared: &Prepared, params: &[Value]) -> Result<Vec<Value>, Error> {

@@ -1,5 +1,7 @@
 //! The environment of a statement's expressions, of which a session keeps the parts that seldom change.
 //!
+//! Statements with operators take turns on one `Env`, which is large. A portal takes it along, and the next statement makes another.
+//!
 //! Facts and names hold many references to state that all sessions of a node share. Updating those reference counts for
 //! each statement would write to the same cache lines from all threads.
 //!
@@ -18,11 +20,26 @@ use std::sync::Arc;
 /// The parts of the last environment. The mutexes are never contended; they let a session make one without `&mut`.
 #[derive(Default)]
 pub(in crate::session) struct Environment {
+    /// The cleared environment of the last statement. It has facts of its own.
+    spare: Mutex<Option<Box<Env>>>,
     facts: Mutex<Option<Arc<Facts>>>,
     /// Names for `regclass` with the path that they were made for: of expressions, and of values from the client.
     names: [Mutex<Option<(Arc<CatalogNames>, Arc<SearchPath>)>>; 2],
     /// The role as which the starting statement runs all code, if it is a subscription's.
     pub(in crate::session) restricted_to: Option<RoleId>,
+}
+
+impl Environment {
+    /// Takes back a cleared environment.
+    pub(super) fn keep(&mut self, env: Box<Env>) {
+        *self.spare.get_mut() = Some(env);
+    }
+
+    /// Drops the kept environment after a change of the settings. It would keep the old ones charged to the session, and would make each
+    /// further SET copy the new ones.
+    pub(in crate::session) fn release_settings(&mut self) {
+        *self.spare.get_mut() = None;
+    }
 }
 
 /// Makes `kept` point to `current`.
@@ -68,11 +85,31 @@ impl Session {
     /// The environment of a statement's expressions; a transaction must be open.
     pub(in crate::session) fn env(&self, params: Vec<Value>) -> Result<Env, Error> {
         let mut env = self.env_without_names(params)?;
-        env.types.names = Some(self.names(&env.facts.catalog, None));
-        if let Some(owner) = self.environment.restricted_to {
-            env.restrict_to(owner)?;
-        }
+        self.add_names_and_role(&mut env)?;
         Ok(env)
+    }
+
+    /// Like [`Session::env`], in the place of the last statement's. The caller [gives it back](Environment::keep).
+    pub(super) fn reused_env(&mut self, params: &[Value]) -> Result<Box<Env>, Error> {
+        let Some(mut env) = self.environment.spare.get_mut().take() else { return self.first_env(params) };
+        let (block, view) = self.block_with_view()?;
+        self.update_facts(&mut env.facts, block, view);
+        follow(&mut env.settings, &self.settings);
+        (env.types, env.statement_time, env.is_alone) = (self.types_in(block), self.statement_time(block), block.alone);
+        env.restart(params);
+        self.add_names_and_role(&mut env)?;
+        Ok(env)
+    }
+
+    #[cold]
+    fn first_env(&self, params: &[Value]) -> Result<Box<Env>, Error> {
+        self.env(params.to_vec()).map(Box::new)
+    }
+
+    /// Adds the names of the catalog's objects, and the role of a subscription.
+    fn add_names_and_role(&self, env: &mut Env) -> Result<(), Error> {
+        env.types.names = Some(self.names(&env.facts.catalog, None));
+        self.environment.restricted_to.map_or(Ok(()), |owner| env.restrict_to(owner))
     }
 
     /// Like [`Session::env`], for a statement that reads its first row later but must see the current state.
@@ -84,21 +121,32 @@ impl Session {
 
     /// Like [`Session::env`], for expressions that need no names of the catalog's objects.
     pub(super) fn env_without_names(&self, params: Vec<Value>) -> Result<Env, Error> {
-        let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
-        let view = block.view.as_ref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
-        let derived = self.settings.derived();
-        let types = TypeContext { zone: derived.zone.clone(), now: block.now, style: derived.style, names: None };
-        let began =
-            if block.alone && block.statements == 0 { block.now } else { wall_to_pg(self.gateway.runtime.wall()) };
-        let mut env = Env::new(params, types, began, self.facts(block, view), self.settings.clone());
+        let (block, view) = self.block_with_view()?;
+        let mut kept = self.environment.facts.lock();
+        let facts = kept.get_or_insert_with(|| Arc::new(self.first_facts(view)));
+        self.update_facts(facts, block, view);
+        let (types, began) = (self.types_in(block), self.statement_time(block));
+        let mut env = Env::new(params, types, began, facts.clone(), self.settings.clone());
         env.is_alone = block.alone;
         Ok(env)
     }
 
-    /// Brings the facts of the last statement up to date, unless a portal or a cursor still has them.
-    fn facts(&self, block: &Block, view: &Arc<CatalogView>) -> Arc<Facts> {
-        let mut kept = self.environment.facts.lock();
-        let shared = kept.get_or_insert_with(|| Arc::new(self.first_facts(view)));
+    fn block_with_view(&self) -> Result<(&Block, &Arc<CatalogView>), Error> {
+        let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
+        Ok((block, block.view.as_ref().ok_or_else(|| Error::internal("the transaction has no catalog"))?))
+    }
+
+    fn types_in(&self, block: &Block) -> TypeContext {
+        let derived = self.settings.derived();
+        TypeContext { zone: derived.zone.clone(), now: block.now, style: derived.style, names: None }
+    }
+
+    fn statement_time(&self, block: &Block) -> i64 {
+        if block.alone && block.statements == 0 { block.now } else { wall_to_pg(self.gateway.runtime.wall()) }
+    }
+
+    /// Brings the facts of an earlier statement up to date. They are copied if a portal or a cursor still has them.
+    fn update_facts(&self, shared: &mut Arc<Facts>, block: &Block, view: &Arc<CatalogView>) {
         // Every field is named, so that a new one has to say whether it changes.
         let Facts {
             actor,
@@ -139,7 +187,6 @@ impl Session {
         (*login, *session, *database_id) = (self.identity.login, self.identity.session_role(), self.database_id);
         *deferrable = block.deferrable;
         (*read_only, *isolation, *is_as_of) = (block.read_only, block.level().name(), block.as_of.is_some());
-        Arc::clone(shared)
     }
 
     fn first_facts(&self, view: &Arc<CatalogView>) -> Facts {

@@ -15,7 +15,7 @@ use crate::session::copy::out::CopyOut;
 use crate::session::transaction::retry_hint::with_retry_hint;
 use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Declared, Fetch, Row, Session};
 use crate::sql::types::Value;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, Either, Ready, ready};
 use quorate_exec::{MemoryCharge, Outcome, Run};
 use quorate_net::runtime::boxed;
 use quorate_planner::parser::StatementKind;
@@ -27,6 +27,10 @@ use std::sync::Arc;
 /// Rows that are pulled before the first is shown, so that small results end (and commit) at once. Wide rows end
 /// earlier, at [`PART_BYTES`] beyond the first batch.
 const FIRST_ROWS: usize = 256;
+
+/// A statement that has run as far as it can without waiting: its result, or the future of the rest.
+pub(crate) type Started<'s> = Either<Ready<Result<Execution, Error>>, BoxFuture<'s, Result<Execution, Error>>>;
+
 /// When an implicit transaction ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExecuteMode {
@@ -92,8 +96,13 @@ impl Execution {
     }
 
     /// Whether the session has nothing left to do for it.
-    pub(in crate::session) fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         self.stream.is_none() && self.copy_in.is_none()
+    }
+
+    /// Whether it is a COPY whose data the caller must give or take.
+    pub(crate) fn is_copy(&self) -> bool {
+        self.copy_in.is_some() || self.copy_out.is_some()
     }
 
     /// Columns of the result; `None` if the statement returns no rows.
@@ -143,29 +152,45 @@ impl Session {
         mode: ExecuteMode,
     ) -> BoxFuture<'s, Result<Execution, Error>> {
         self.begin_statement();
+        Box::pin(async move {
+            // A loop of statements that never wait must let the runtime's other tasks run.
+            tokio::task::coop::consume_budget().await;
+            self.execute_begun(prepared, &params, mode).await
+        })
+    }
+
+    /// Like `execute`, but it runs at once, and makes a future only to wait. The caller must await the result,
+    /// and must yield to its runtime now and then.
+    pub(crate) fn start_statement<'s>(
+        &'s mut self,
+        prepared: &'s Arc<Prepared>,
+        params: &'s [Value],
+        mode: ExecuteMode,
+    ) -> Started<'s> {
+        self.begin_statement();
         self.execute_begun(prepared, params, mode)
     }
 
-    /// Like `execute`, for a statement whose deadline is already running.
+    /// Like `start_statement`, for a statement whose deadline is already running.
     pub(super) fn execute_begun<'s>(
         &'s mut self,
         prepared: &'s Arc<Prepared>,
-        params: Vec<Value>,
+        params: &'s [Value],
         mode: ExecuteMode,
-    ) -> BoxFuture<'s, Result<Execution, Error>> {
+    ) -> Started<'s> {
         let mode = match self.standalone_mode(&prepared.statement.kind, mode) {
             Ok(mode) => mode,
             Err(error) => {
                 self.fail();
-                return Box::pin(std::future::ready(Err(error)));
+                return Either::Left(ready(Err(error)));
             }
         };
         if self.imports(prepared) {
-            boxed(move || self.execute_imported(prepared, params, mode))
+            Either::Right(boxed(move || self.execute_imported(prepared, params, mode)))
         } else if prepared.is_planned() {
-            boxed(move || self.execute_planned(prepared, params, mode))
+            self.execute_planned(prepared, params, mode)
         } else {
-            boxed(move || self.execute_session(prepared, mode))
+            Either::Right(boxed(move || self.execute_session(prepared, mode)))
         }
     }
 
@@ -194,47 +219,24 @@ impl Session {
         Err(failed_transaction())
     }
 
-    /// Runs a statement until it is over or has first rows, unless it is cancelled or takes too long.
-    pub(super) async fn guarded(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
-        let (cancel, gateway, mut left) = (self.cancel.clone(), self.gateway.clone(), self.time_left());
-        let work = std::pin::pin!(self.run(planned, params));
-        unless_stopped(&cancel, &gateway.runtime, &mut left, work).await
+    /// Runs a statement until it is over or has first rows, unless it is cancelled or takes too long. `has_declined` says that the plan
+    /// has passed its gates, and has been tried as a plain call.
+    pub(super) async fn guarded(
+        &mut self,
+        planned: &Planned,
+        params: &[Value],
+        has_declined: bool,
+    ) -> Result<Attempted, Error> {
+        let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), self.time_left());
+        let work = std::pin::pin!(self.run(planned, params, has_declined));
+        unless_stopped(&cancel, &runtime, &mut left, work).await
     }
 
-    async fn run(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
-        let plan = &planned.program.plan;
-        if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
-            && txn.is_deferred()
-            && !(planned.may_run_deferred() && txn.passes_at_once(&planned.gates))
-        {
-            txn.fix_start().await?;
+    async fn run(&mut self, planned: &Planned, params: &[Value], has_declined: bool) -> Result<Attempted, Error> {
+        if !has_declined {
+            self.enter_plan(planned).await?;
         }
-        if let Some(txn) = self.block.as_ref().and_then(|block| block.txn.as_ref())
-            && self.settings.derived().max_staleness > 0
-            && !planned.program.only_reads()
-        {
-            // The start was chosen by an earlier plan.
-            txn.refuse_if_stale()?;
-        }
-        if let Some(table) = planned.closed {
-            return Err(Box::pin(self.wait_for_table(table)).await);
-        }
-        if self.is_read_only() {
-            planned.program.refuse_writes()?;
-        } else if let PlanBody::Ddl(_) = plan.body {
-            self.read_ahead().await;
-        }
-        self.note_temporary(plan);
-        self.note_tables(&planned.gates);
-        if let Some(block) = self.block.as_mut().filter(|block| !block.passes_at_once(&planned.gates)) {
-            Box::pin(block.pass(&planned.gates)).await?;
-        }
-        self.lists = self.lists_for(planned);
-        for (sqlstate, message) in &plan.notices {
-            self.notices
-                .push(crate::session::Notice { sqlstate: *sqlstate, ..crate::session::Notice::new(message.clone()) });
-        }
-        match &plan.body {
+        match &planned.program.plan.body {
             PlanBody::Ddl(_)
             | PlanBody::Explain { .. }
             | PlanBody::ShowRanges { .. }
@@ -245,13 +247,15 @@ impl Session {
                 let env = self.env_with_snapshot(params.to_vec())?;
                 Ok(Attempted::CopyIn(Box::new(Run::new(planned.program.clone(), env))))
             }
-            _ => self.run_rows(planned, params).await,
+            _ => self.run_rows(planned, params, has_declined).await,
         }
     }
 
-    async fn run_rows(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
-        let env = self.env(params.to_vec())?;
-        let mut run = Run::new(planned.program.clone(), env);
+    async fn run_rows(&mut self, planned: &Planned, params: &[Value], has_declined: bool) -> Result<Attempted, Error> {
+        let mut run = Run::new(planned.program.clone(), self.reused_env(params)?);
+        if has_declined {
+            run.skip_point();
+        }
         let mut rows = Vec::new();
         let mut bytes = 0;
         while rows.len() < FIRST_ROWS && bytes < PART_BYTES {
@@ -261,19 +265,25 @@ impl Session {
                     bytes += more.iter().flatten().map(Value::heap_size).sum::<usize>();
                     rows.extend(more);
                 }
-                Outcome::Done => return Ok(Attempted::Finished(tag_of(&run), rows)),
+                Outcome::Done => return Ok(self.end_run(run, rows)),
             }
             if !matches!(run.program().plan.body, PlanBody::Query(_) | PlanBody::CopyTo(_)) {
-                return Ok(Attempted::Finished(tag_of(&run), rows));
+                return Ok(self.end_run(run, rows));
             }
         }
         if self.lock_ahead(&mut run, &mut rows).await? {
-            return Ok(Attempted::Finished(tag_of(&run), rows));
+            return Ok(self.end_run(run, rows));
         }
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
             txn.before_streaming().await?;
         }
         Ok(Attempted::Streaming(Box::new(run), rows))
+    }
+
+    fn end_run(&mut self, run: Run, rows: Vec<Row>) -> Attempted {
+        let tag = tag_of(&run);
+        self.environment.keep(run.into_env());
+        Attempted::Finished(tag, rows)
     }
 
     /// Pulls the next rows of a run in the open transaction, and applies the side effects of evaluation.
@@ -328,6 +338,11 @@ impl Session {
                 self.end_stream(stream, Ok(execution.tag.rows.unwrap_or(0)));
             }
         }
+        self.fetch_ready(execution, max_rows)
+    }
+
+    /// Like `fetch`, of the rows that are already computed. For an execution that [is over](Execution::is_over) these are all.
+    pub(crate) fn fetch_ready(&self, execution: &mut Execution, max_rows: usize) -> Result<Fetch, Error> {
         let mut rows: Vec<Row> = if max_rows == 0 || max_rows >= execution.ready.len() {
             std::mem::take(&mut execution.ready).into()
         } else {
@@ -335,6 +350,15 @@ impl Session {
         };
         self.export(&execution.declared, &mut rows)?;
         Ok(Fetch { rows, done: execution.ready.is_empty() && execution.stream.is_none() })
+    }
+
+    /// Takes back fetched rows, so that the next result of one row allocates nothing.
+    pub(crate) fn recycle_rows(&mut self, mut rows: Vec<Row>) {
+        if (1..=FIRST_ROWS).contains(&rows.capacity()) {
+            rows.truncate(1);
+            rows.iter_mut().for_each(Vec::clear);
+            self.spare_rows = rows;
+        }
     }
 
     #[crate::boxed]
@@ -404,13 +428,17 @@ pub(crate) fn failed_transaction() -> Error {
 
 /// The tag of a run, counting its rows so far.
 fn tag_of(run: &Run) -> CommandTag {
-    let plan: &Plan = &run.program().plan;
+    counted_tag(&run.program().plan, run.count())
+}
+
+/// The tag of a plan that has returned or changed `count` rows.
+pub(super) fn counted_tag(plan: &Plan, count: u64) -> CommandTag {
     match &plan.body {
         PlanBody::Query(_) if matches!(plan.tag, "CALL" | "DO") => CommandTag::new(plan.tag),
-        PlanBody::Query(_) => CommandTag::counted("SELECT", run.count()),
-        PlanBody::CopyTo(_) => CommandTag::counted("COPY", run.count()),
+        PlanBody::Query(_) => CommandTag::counted("SELECT", count),
+        PlanBody::CopyTo(_) => CommandTag::counted("COPY", count),
         PlanBody::Insert(_) | PlanBody::Update(_) | PlanBody::Delete(_) | PlanBody::Merge(_) | PlanBody::With(_) => {
-            CommandTag::counted(plan.tag, run.count())
+            CommandTag::counted(plan.tag, count)
         }
         _ => CommandTag::new(plan.tag),
     }

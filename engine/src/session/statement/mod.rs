@@ -8,7 +8,11 @@
 //! | `prepared.rs`, `named.rs` | prepared statements, and their names |
 //! | `analysis.rs` | the catalog with which a new statement is planned |
 //! | `plans.rs`, `plan_cache.rs` | chooses the plan that runs; the node's cache of prepared statements |
-//! | `attempt.rs`, `execution.rs`, `stream.rs` | retries; rows and tags; rows that are not fetched yet |
+//! | `stamp.rs` | the plans that need no checks, since nothing has changed |
+//! | `steps.rs`, `attempt.rs` | the steps of an attempt as plain calls; their waits, and retries |
+//! | `entry.rs` | the last checks before a plan runs |
+//! | `point.rs` | runs a plan for one key without a future |
+//! | `execution.rs`, `stream.rs` | rows and tags; rows that are not fetched yet |
 //! | `rivals.rs` | keeps other writers out of the way of a statement that keeps failing |
 //! | `start.rs` | which statements run before they have an S, or at a stale one |
 //! | `environment.rs`, `effects.rs` | the input of expressions, and their side effects on the session |
@@ -27,16 +31,20 @@ pub(super) mod controls;
 pub(super) mod deadline;
 pub(super) mod declared;
 mod effects;
+mod entry;
 pub(super) mod environment;
 pub(crate) mod execution;
 mod long_names;
 pub(super) mod named;
 pub(super) mod plan_cache;
 mod plans;
+mod point;
 pub(crate) mod prepared;
 mod rivals;
 mod simple;
 mod special;
+pub(super) mod stamp;
 mod standalone;
 mod start;
+pub(super) mod steps;
 pub(super) mod stream;

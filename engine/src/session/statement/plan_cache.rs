@@ -9,7 +9,7 @@ use quorate_planner::catalog::CatalogView;
 use quorate_types::meter::Footprint;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 const MAX_STATEMENTS: usize = 1_024;
 /// The default limit of bytes, and the greatest.
@@ -27,6 +27,7 @@ pub(super) fn note_plan(prepared: &Prepared, plan: &Footprint) {
 /// Prepared statements by key. The lock is held for one look-up, inside no other.
 pub(crate) struct PlanCache {
     entries: Mutex<Entries>,
+    analysed: AtomicUsize,
 }
 
 struct Entries {
@@ -39,11 +40,16 @@ struct Entries {
 impl Default for PlanCache {
     fn default() -> PlanCache {
         let by_key = LruCache::unbounded_with_hasher(ahash::RandomState::with_seeds(1, 2, 3, 4));
-        PlanCache { entries: Mutex::new(Entries { by_key, bytes: 0, limit: MAX_BYTES }) }
+        PlanCache { entries: Mutex::new(Entries { by_key, bytes: 0, limit: MAX_BYTES }), analysed: AtomicUsize::new(0) }
     }
 }
 
 impl PlanCache {
+    /// The [number](Prepared::number) of a new statement.
+    pub(super) fn next_number(&self) -> usize {
+        self.analysed.fetch_add(1, Ordering::Relaxed)
+    }
+
     pub(in crate::session) fn get(&self, key: &str) -> Option<Arc<Prepared>> {
         Some(self.entries.lock().by_key.get(key)?.0.clone())
     }

@@ -7,6 +7,7 @@
 //! ```
 //! A kept plan has a copy for each partition that values select ([`quorate_planner::plan::Narrowing`]).
 //! A kept plan serves while the catalog, the search path, the options and the statistics of its tables stay the same.
+//! `stamp.rs` spares a session those checks.
 //!
 //! Invariant: EXPLAIN takes the same path, so it shows the plan that runs.
 
@@ -50,9 +51,39 @@ impl<'v> Values<'v> {
     }
 }
 
+impl Planned {
+    /// Whether it runs as it is, whatever the parameters are.
+    fn serves_all_values(&self) -> bool {
+        let plan = &self.program.plan;
+        !plan.wants_values && !plan.choices.has_classes() && self.narrowing.is_none()
+    }
+}
+
 impl Session {
+    /// The plan for one execution, if the session may run it.
+    pub(super) fn permitted_plan(&mut self, prepared: &Arc<Prepared>, values: &[Value]) -> Result<Arc<Planned>, Error> {
+        if prepared.explains.is_some() {
+            return self.permitted(self.plan_for(prepared, values)?);
+        }
+        let (stamp, statistics) = (self.stamp()?, &*self.gateway.statistics);
+        match self.stamped.get(prepared, stamp).filter(|known| known.program.plan.choices.are_current(statistics)) {
+            Some(known) if known.serves_all_values() => Ok(known),
+            Some(known) => self.permitted(self.plan_for_values(prepared, &known, values)?),
+            None => {
+                let general = self.plan_of(prepared)?;
+                let planned = self.permitted(self.plan_for_values(prepared, &general, values)?)?;
+                self.stamped.put(prepared, &general, stamp);
+                Ok(planned)
+            }
+        }
+    }
+
+    fn permitted(&self, planned: Arc<Planned>) -> Result<Arc<Planned>, Error> {
+        self.permit(&planned).map(|()| planned)
+    }
+
     /// The plan for one execution.
-    pub(super) fn plan_for(&self, prepared: &Prepared, values: &[Value]) -> Result<Arc<Planned>, Error> {
+    fn plan_for(&self, prepared: &Prepared, values: &[Value]) -> Result<Arc<Planned>, Error> {
         if let (Some(subject), StatementKind::Explain { options, .. }) = (&prepared.explains, &prepared.statement.kind)
         {
             let planned = self.plan_for(subject, values)?;
@@ -60,13 +91,22 @@ impl Session {
             let shown = planned.program.plan.with_values(literals, &self.evaluator(values)?);
             return self.planned(compile::explained(shown, *options), planned.basis.clone()).map(Arc::new);
         }
-        let planned = self.plan_of(prepared)?;
-        let plan = &planned.program.plan;
+        self.plan_for_values(prepared, &self.plan_of(prepared)?, values)
+    }
+
+    /// The plan that runs in place of `general`, which was made without values.
+    fn plan_for_values(
+        &self,
+        prepared: &Prepared,
+        general: &Arc<Planned>,
+        values: &[Value],
+    ) -> Result<Arc<Planned>, Error> {
+        let plan = &general.program.plan;
         if plan.wants_values {
             return self.plan_again(prepared, Values::Exact(values)).map(Arc::new);
         }
         if !plan.choices.has_classes() {
-            return if planned.narrowing.is_none() { Ok(planned) } else { self.narrowed(&planned, values) };
+            return self.narrowed(general, values);
         }
         let class = plan.choices.class(&self.evaluator(values)?);
         self.narrowed(&self.kept_plan(prepared, Some(class), Values::Typical(values))?, values)
@@ -131,9 +171,12 @@ impl Session {
     }
 
     pub(super) fn planning(&self) -> optimizer::Options {
+        optimizer::Options { may_write: self.may_write_serializably(), ..self.settings.derived().planning }
+    }
+
+    pub(super) fn may_write_serializably(&self) -> bool {
         let block = self.block.as_ref().filter(|block| block.explicit && !block.read_only);
-        let may_write = block.is_some_and(|block| block.isolation == Isolation::Serializable);
-        optimizer::Options { may_write, ..self.settings.derived().planning }
+        block.is_some_and(|block| block.isolation == Isolation::Serializable)
     }
 
     pub(in crate::session) fn evaluator(&self, values: &[Value]) -> Result<Evaluator, Error> {

@@ -33,6 +33,7 @@ use std::sync::{Arc, Weak};
 
 /// Longer texts are planned again each time.
 const MAX_KEY: usize = 16 << 10;
+const NO_VERSION: u64 = u64::MAX;
 
 /// A parsed and analysed statement.
 #[derive(quorate_derive::SendSync)]
@@ -53,6 +54,10 @@ pub struct Prepared {
     pub(super) is_shared: std::sync::atomic::AtomicBool,
     /// The newest version of the catalog in which a plan of it was found to hold.
     confirmed: AtomicU64,
+    /// The newest version of the catalog in which its analysis was found to hold.
+    analysed_in: AtomicU64,
+    /// Counts the statements that the node has analysed, so that those of one application fill different slots of a table.
+    pub(crate) number: usize,
     /// Types that the client gave.
     given: Vec<Option<Type>>,
     /// The parameters stand for literals of a text.
@@ -112,6 +117,8 @@ impl Prepared {
             shape: Default::default(),
             is_shared: Default::default(),
             confirmed: Default::default(),
+            analysed_in: AtomicU64::new(NO_VERSION),
+            number: 0,
             given: Vec::new(),
             literals: false,
             analysed: (Weak::new(), None),
@@ -289,6 +296,8 @@ impl Session {
             shape: Default::default(),
             is_shared: Default::default(),
             confirmed: Default::default(),
+            analysed_in: AtomicU64::new(NO_VERSION),
+            number: self.gateway.plans.next_number(),
             given,
             literals,
         }))
@@ -421,11 +430,10 @@ impl Session {
     fn is_fresh(&self, prepared: &Prepared) -> bool {
         let is_past = self.block.as_ref().is_some_and(|block| block.as_of.is_some());
         let keeping = self.block.as_ref().filter(|block| is_past || block.isolation != Isolation::ReadCommitted);
-        let holds = |basis: &Basis| match keeping.and_then(|block| block.view.as_ref()) {
-            Some(view) => basis.holds_in(view),
-            None => !is_past && self.holds_in_newest(basis),
-        };
-        prepared.analysed.1.as_deref().is_some_and(holds)
+        match keeping.and_then(|block| block.view.as_ref()) {
+            Some(view) => prepared.is_analysed_as_in(view),
+            None => !is_past && self.fits_newest_catalog(prepared),
+        }
     }
 
     /// Whether the next statement will run with a catalog that another node has announced, and that this one has not read yet.
@@ -436,13 +444,21 @@ impl Session {
 
     /// Shares a statement with other sessions, if it fits the newest catalog.
     fn share(&self, key: String, prepared: &Arc<Prepared>) {
-        if prepared.analysed.1.as_ref().is_some_and(|basis| self.holds_in_newest(basis)) {
+        if self.fits_newest_catalog(prepared) {
             self.gateway.plans.put(key, prepared.clone());
         }
     }
 
-    fn holds_in_newest(&self, basis: &Basis) -> bool {
-        self.gateway.catalog.latest().is_some_and(|view| basis.holds_in(&view))
+    fn fits_newest_catalog(&self, prepared: &Prepared) -> bool {
+        // The catalog itself is behind a lock that all threads would write to.
+        if prepared.analysed_in.load(Ordering::Relaxed) == self.gateway.catalog.latest_version() {
+            return true;
+        }
+        let Some(view) = self.gateway.catalog.latest().filter(|view| prepared.is_analysed_as_in(view)) else {
+            return false;
+        };
+        prepared.analysed_in.store(view.version(), Ordering::Relaxed);
+        true
     }
 
     fn view_seen(&self) -> Weak<CatalogView> {

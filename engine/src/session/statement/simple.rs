@@ -17,6 +17,8 @@ impl Session {
         sink: &'s mut dyn ResultSink,
     ) -> BoxFuture<'s, Result<Option<CopyIn>, Error>> {
         Box::pin(async move {
+            // A loop of texts that never wait must let the runtime's other tasks run.
+            tokio::task::coop::consume_budget().await;
             let result = self.run_text(sql, sink).await;
             self.leave_text(result).await
         })
@@ -49,7 +51,8 @@ impl Session {
                 sink.token(&token).await?;
             }
             // A value that does not fit is planned as it was written, so that its error has a position.
-            match Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await {
+            let started = self.execute_planned(&prepared, &values, ExecuteMode::Autocommit).await;
+            match started {
                 Ok(execution) => return self.send(execution, sink).await,
                 Err(error) if prepared.has_outdated_literals(&error) => {
                     self.end_left_statement().await?;
@@ -73,7 +76,8 @@ impl Session {
             && matches!(statement.kind, parser::StatementKind::Explain { .. })
             && let Some((prepared, values)) = Box::pin(self.explain_by_fingerprint(sql, statement)).await
         {
-            match Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await {
+            let started = self.execute_planned(&prepared, &values, ExecuteMode::Autocommit).await;
+            match started {
                 Ok(execution) => return self.send(execution, sink).await,
                 Err(error) if prepared.has_outdated_literals(&error) => self.end_left_statement().await?,
                 Err(error) => return Err(error),
@@ -145,7 +149,7 @@ impl Session {
         if !is_planned(&statement.kind) {
             let known = self.controls.get(sql).cloned();
             let prepared = known.unwrap_or_else(|| Arc::new(Prepared::of_session(sql.clone(), statement, None)));
-            return self.execute_begun(&prepared, Vec::new(), mode).await;
+            return self.execute_begun(&prepared, &[], mode).await;
         }
         self.refuse_in_failed(&statement.kind)?;
         let mode = self.standalone_mode(&statement.kind, mode)?;
@@ -159,7 +163,7 @@ impl Session {
                 return Err(error);
             }
         };
-        Box::pin(self.execute_planned(&prepared, Vec::new(), mode)).await
+        self.execute_planned(&prepared, &[], mode).await
     }
 
     /// Sends the results of a statement.

@@ -45,7 +45,7 @@ impl Session {
             }
             PlanBody::Explain { options, plan } => self.explain(plan, *options, params).await,
             PlanBody::Declare(cursor) => {
-                self.declare(cursor, self.job.statement.clone(), params).await?;
+                self.declare(cursor, self.job.statement(), params).await?;
                 Ok(Attempted::Finished(CommandTag::new(planned.program.plan.tag), Vec::new()))
             }
             PlanBody::LockTables { mode, tables, no_wait } => {

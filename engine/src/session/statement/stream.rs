@@ -117,9 +117,9 @@ impl Session {
 
     /// Gives the open transaction the present `lock_timeout`, for a fetch, which begins no statement there.
     pub(in crate::session) fn follow_lock_timeout(&mut self) {
-        let limit = self.settings.derived().lock_timeout;
+        let limit = self.lock_timeout();
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
-            txn.set_lock_timeout((limit > 0).then(|| Duration::from_millis(limit)));
+            txn.set_lock_timeout(limit);
         }
     }
 

@@ -42,3 +42,19 @@ async fn a_statement_is_listed_while_it_runs() {
     assert!(answer(&mut root, "show jobs").await.ends_with("SELECT 0\n"), "an idle transaction is no job");
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn each_statement_of_a_block_counts_from_zero_and_under_its_own_text() {
+    let node = node().await;
+    let mut root = connect_as(&node, "root").await;
+    let mut ann = connect_as(&node, "root").await;
+    run_all(&mut ann, &["create table t (n int primary key)", "begin", "insert into t values (1), (2)"]).await;
+    for sql in ["select generate_series(1, 100000)", "select generate_series(2, 100000)"] {
+        let prepared = ann.prepare(sql, &[]).await.unwrap();
+        // The first portal is still open when the second begins.
+        ann.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await.unwrap();
+        let listed = jobs(&mut root, "rows_written, statement").await;
+        assert!(listed.contains(&format!("0 | {sql}")), "{listed:?}");
+    }
+    node.shutdown().await.unwrap();
+}

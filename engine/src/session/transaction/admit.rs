@@ -11,6 +11,7 @@
 
 use crate::error::{Error, SqlState};
 use crate::session::cancel::unless_stopped;
+use crate::session::statement::steps::{Attempt, Step};
 use crate::session::{ExecuteMode, Execution, Prepared, Session};
 use crate::sql::types::Value;
 use quorate_planner::catalog::FIRST_USER_OID;
@@ -21,25 +22,46 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// The ticket of a transaction, while its running statement has it.
+pub(in crate::session) struct Pass {
+    ticket: Ticket,
+    /// Whether the transaction waits for admission no more.
+    pub is_admitted: bool,
+}
+
 impl Session {
-    /// Runs a statement that has a plan, once its transaction is admitted.
+    /// Takes the ticket of the open transaction, or a new one.
+    pub(in crate::session) fn take_pass(&mut self) -> Pass {
+        if let Some(ticket) = self.block.as_mut().and_then(|block| block.ticket.take()) {
+            return Pass { ticket, is_admitted: true };
+        }
+        let admission = self.gateway.client.admission();
+        let ticket = Ticket::new(admission);
+        Pass { ticket, is_admitted: !admission.is_crowded() }
+    }
+
+    /// Leaves the ticket to the next statement, if the transaction is admitted and still open.
+    pub(in crate::session) fn return_pass(&mut self, pass: Pass) {
+        if let Some(block) = self.block.as_mut().filter(|_| pass.is_admitted) {
+            block.ticket = Some(pass.ticket);
+        }
+    }
+
+    /// Runs the rest of a statement that has a plan, once its transaction is admitted.
     pub(in crate::session) async fn run_admitted(
         &mut self,
         prepared: &Arc<Prepared>,
-        params: Vec<Value>,
+        params: &[Value],
         mode: ExecuteMode,
+        mut pass: Pass,
+        begun: Option<(Attempt, Step)>,
     ) -> Result<Execution, Error> {
-        let (admission, kept) = (self.gateway.client.admission(), self.block.as_mut().and_then(|it| it.ticket.take()));
-        let mut is_admitted = kept.is_some();
-        let mut ticket = kept.unwrap_or_else(|| Ticket::new(admission));
-        is_admitted = is_admitted || !admission.is_crowded() || self.admit(&mut ticket, prepared).await?;
+        pass.is_admitted = pass.is_admitted || self.admit(&mut pass.ticket, prepared).await?;
         let result = {
-            let attempts = pin!(self.run_attempts(prepared, params, mode));
-            ticket.run(attempts).await
+            let attempts = pin!(self.run_attempts(prepared, params, mode, begun));
+            pass.ticket.run(attempts).await
         };
-        if let Some(block) = self.block.as_mut().filter(|_| is_admitted) {
-            block.ticket = Some(ticket);
-        }
+        self.return_pass(pass);
         result
     }
 

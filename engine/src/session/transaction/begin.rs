@@ -1,5 +1,6 @@
 //! The S of a statement: the first one begins the block's transaction, and each at READ COMMITTED moves it.
 
+use super::block::Block;
 use crate::error::{Error, SqlState};
 use crate::session::statement::deadline::Deadline;
 use crate::session::{CancelHandle, Gateway, Session};
@@ -38,7 +39,85 @@ pub(in crate::session) enum Purpose {
     Own,
 }
 
+impl Block {
+    /// The options of its transaction, whose first operation is `first`.
+    fn options(&self, first: First) -> TxnOptions {
+        TxnOptions {
+            isolation: self.isolation,
+            read_only: self.read_only,
+            first: if self.read_only { First::Read } else { first },
+            // The result of a single statement reaches the client after its commit.
+            speculative: !self.read_only && (self.speculative || first == First::OnlyWrite),
+            start: self.start,
+        }
+    }
+}
+
 impl Session {
+    /// [`Session::ensure_transaction_of`] as a plain call, for the first attempt at a statement; `false` if it may have to wait.
+    pub(in crate::session) fn ensure_transaction_now(&mut self, first: First, start: Start, now: Instant) -> bool {
+        if self.end_reason().is_some() || !matches!(start, Start::Ask | Start::Defer) {
+            return false;
+        }
+        match &self.block {
+            Some(block) if block.txn.is_some() => return self.continue_now(now),
+            Some(_) => {}
+            None => self.open_block(false, TransactionModes::default()),
+        }
+        self.begin_now(first, now)
+    }
+
+    /// Gives the transaction that has begun its S for the next statement.
+    fn continue_now(&mut self, now: Instant) -> bool {
+        let (lock_timeout, postpones_locks) = (self.lock_timeout(), self.settings.derived().postpones_locks);
+        let Some(block) = &mut self.block else { return false };
+        let Some(txn) = &mut block.txn else { return false };
+        let owes_locks = block.explicit && !postpones_locks && txn.is_postponing();
+        if owes_locks || txn.is_deferred() || block.is_behind || !block.unguarded.is_empty() {
+            return false;
+        }
+        txn.set_lock_timeout(lock_timeout);
+        if block.isolation == Isolation::ReadCommitted && !(block.streams.is_empty() && txn.restart_statement_now()) {
+            return false;
+        }
+        block.view.as_ref().is_some_and(|view| view.version() == txn.catalog_id().0) && self.follow_rights_now(now)
+    }
+
+    /// Begins the block's transaction, if this node has the oracle and the catalog.
+    fn begin_now(&mut self, first: First, now: Instant) -> bool {
+        let may_be_stale = self.settings.derived().max_staleness > 0;
+        let is_fresh = |block: &&mut Block| block.as_of.is_none() && block.streams.is_empty() && !may_be_stale;
+        let Some(block) = self.block.as_mut().filter(is_fresh) else { return false };
+        block.txn = self.gateway.client.begin_now(block.options(first));
+        let Some(view) = block.txn.as_ref().and_then(|txn| self.gateway.catalog.cached(txn)) else {
+            block.txn = None;
+            return false;
+        };
+        (block.view, block.rights, block.rights_read) = (Some(view), None, Some(now));
+        self.set_up_transaction();
+        true
+    }
+
+    /// Ties the block's new transaction to the session.
+    fn set_up_transaction(&mut self) {
+        let lock_timeout = self.lock_timeout();
+        let Some(Block { txn: Some(txn), explicit, isolation, .. }) = &mut self.block else { return };
+        txn.belongs_to(&self.state.keeper);
+        txn.set_lock_timeout(lock_timeout);
+        if *explicit && *isolation != Isolation::ReadCommitted {
+            txn.expect_many_reads();
+            if self.settings.derived().postpones_locks {
+                txn.postpone_locks(&self.state.keeper);
+            }
+        }
+        self.know_rights();
+    }
+
+    pub(in crate::session) fn lock_timeout(&self) -> Option<Duration> {
+        let limit = self.settings.derived().lock_timeout;
+        (limit > 0).then(|| Duration::from_millis(limit))
+    }
+
     /// Begins the transaction of the explicit or implicit block, unless it has begun.
     pub(in crate::session) async fn ensure_transaction(&mut self) -> Result<(), Error> {
         self.ensure_transaction_of(First::Read, Start::Ask, Purpose::Own, self.gateway.runtime.now()).await
@@ -66,9 +145,8 @@ impl Session {
         if self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted || block.is_behind) {
             self.read_ahead().await;
         }
-        let lock_timeout = self.settings.derived().lock_timeout;
+        let lock_timeout = self.lock_timeout();
         let Some(block) = &mut self.block else { return Ok(()) };
-        let lock_timeout = (lock_timeout > 0).then(|| Duration::from_millis(lock_timeout));
         if let Some(txn) = &mut block.txn {
             txn.set_lock_timeout(lock_timeout);
             if block.explicit && !self.settings.derived().postpones_locks {
@@ -102,19 +180,12 @@ impl Session {
             (block.view, block.rights_read, block.txn) = (Some(view), None, Some(txn));
             return self.follow_rights(purpose, now).await;
         }
-        let options = TxnOptions {
-            isolation: block.isolation,
-            read_only: block.read_only,
-            first: if block.read_only { First::Read } else { first },
-            // The result of a single statement reaches the client after its commit.
-            speculative: !block.read_only && (block.speculative || first == First::OnlyWrite),
-            start: block.start,
-        };
+        let options = block.options(first);
         (block.rights, block.rights_read) = (None, Some(now));
         let has_one_snapshot = block.isolation != Isolation::ReadCommitted;
         let may_be_stale = self.settings.derived().max_staleness > 0 && block.read_only && has_one_snapshot;
         let start = if may_be_stale { Start::Stale } else { start };
-        let mut txn = match start {
+        let txn = match start {
             Start::Defer if let Some(txn) = self.begin_deferred(options) => txn,
             Start::Stale | Start::Call | Start::Define => self.begin_nearby(options, start).await?,
             Start::Ask | Start::Defer | Start::Keep => self.gateway.client.begin(options).await?,
@@ -124,19 +195,11 @@ impl Session {
             None => read_catalog(&self.gateway, &txn, purpose, &self.deadline, &self.cancel).await?,
         };
         let Some(block) = &mut self.block else { return Ok(()) };
-        txn.belongs_to(&self.state.keeper);
-        txn.set_lock_timeout(lock_timeout);
-        if block.explicit && has_one_snapshot {
-            txn.expect_many_reads();
-            if self.settings.derived().postpones_locks {
-                txn.postpone_locks(&self.state.keeper);
-            }
-        }
         // A stale transaction has relied on news of the catalog that may be almost a second old.
         block.rights_read.take_if(|_| start == Start::Stale);
         block.view = Some(view);
         block.txn = Some(txn);
-        self.know_rights();
+        self.set_up_transaction();
         Ok(())
     }
 

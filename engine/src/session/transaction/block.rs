@@ -243,7 +243,8 @@ impl Session {
         if self.block.as_ref().is_some_and(|block| block.statements > 0 || block.failed) {
             self.state.activity.transaction_ended(committed);
         }
-        let was_block = self.block.take().is_some_and(|block| block.explicit);
+        let was_block = self.block.as_ref().is_some_and(|block| block.explicit);
+        self.block = None;
         if was_block {
             self.has_kept_block = committed;
         }
@@ -261,6 +262,26 @@ impl Session {
         let committed = self.commit_unsettled().await;
         self.state.keeper.settle().await;
         committed.map_err(|error| with_retry_hint(error, has_read_committed))
+    }
+
+    /// [`Session::commit_unsettled`] as a plain call, for a transaction that has only read; `false` if there is more to do.
+    pub(in crate::session) fn commit_now(&mut self) -> bool {
+        let Some(block) = &mut self.block else { return false };
+        let Some(txn) = block.txn.as_mut().filter(|txn| !txn.has_writes()) else { return false };
+        if block.overlay
+            || block.changes_subscriptions
+            || !self.cursors.is_empty()
+            || self.deferred.has_checks()
+            || self.state.channels.is_involved()
+        {
+            return false;
+        }
+        let read_id = txn.read_id();
+        let Some(committed) = txn.commit_now() else { return false };
+        block.txn = None;
+        self.last_commit = Some(LastCommit { committed, read_id, view: block.view.take().unwrap_or_default() });
+        self.end_block(true);
+        true
     }
 
     /// Like `commit_block`, for a statement that may be run again: the session's locks are left as they are.

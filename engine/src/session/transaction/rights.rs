@@ -65,6 +65,11 @@ impl Block {
         });
     }
 
+    /// The catalog that roles and their rights are taken from.
+    pub(in crate::session) fn rights_view(&self) -> Option<&Arc<CatalogView>> {
+        self.rights.as_ref().map(|rights| &rights.catalog).or(self.view.as_ref())
+    }
+
     /// Whether each statement sees the newest catalog anyway.
     pub(in crate::session) fn follows_catalog(&self) -> bool {
         self.isolation == Isolation::ReadCommitted && self.as_of.is_none()
@@ -74,9 +79,27 @@ impl Block {
 impl Session {
     /// Brings the rights of an open transaction up to date for its next statement.
     pub(in crate::session) async fn follow_rights(&mut self, purpose: Purpose, now: Instant) -> Result<(), Error> {
+        if let Some(known) = self.outdated_rights(now) {
+            self.read_rights(known, purpose, now).await?;
+        }
+        self.apply_rights();
+        Ok(())
+    }
+
+    /// Like `follow_rights`; `false` if the catalog must be read.
+    pub(super) fn follow_rights_now(&mut self, now: Instant) -> bool {
+        let are_current = self.outdated_rights(now).is_none();
+        if are_current {
+            self.apply_rights();
+        }
+        are_current
+    }
+
+    /// The version of the transaction's rights, if there may be newer ones.
+    fn outdated_rights(&mut self, now: Instant) -> Option<u64> {
         let posted = self.gateway.client.posted_catalog().0;
-        let Some(block) = &mut self.block else { return Ok(()) };
-        let Some(view) = &block.view else { return Ok(()) };
+        let block = self.block.as_mut()?;
+        let view = block.view.as_ref()?;
         // The rights were gathered for one version of the catalog, and the transaction may have moved to another.
         if block.rights.take_if(|rights| rights.merged.version() != view.version()).is_some() {
             block.rights_read = None;
@@ -86,14 +109,17 @@ impl Session {
         if (is_due || posted > known) && !block.follows_catalog() {
             match self.gateway.client.recent(CATALOG_TRUSTED).filter(|latest| latest.reading.catalog_id.0 <= known) {
                 Some(latest) => block.rights_read = Some(latest.asked),
-                None => self.read_rights(known, purpose, now).await?,
+                None => return Some(known),
             }
         }
+        None
+    }
+
+    fn apply_rights(&mut self) {
         if let Some(block) = self.block.as_mut().filter(|block| block.rights.is_some()) {
             block.merge_rights();
         }
         self.know_rights();
-        Ok(())
     }
 
     /// Takes the rights of the newest catalog, if that is newer than the version `known`.
@@ -115,8 +141,7 @@ impl Session {
 
     /// The catalog that roles and their rights are taken from.
     pub(in crate::session) fn rights_view(&self) -> Option<&Arc<CatalogView>> {
-        let block = self.block.as_ref()?;
-        block.rights.as_ref().map(|rights| &rights.catalog).or(block.view.as_ref())
+        self.block.as_ref()?.rights_view()
     }
 
     /// Fails if the session may not run a plan.

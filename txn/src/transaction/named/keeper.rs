@@ -230,9 +230,14 @@ impl Keeper {
         }
     }
 
+    /// Whether [`Keeper::settle`] has nothing to do.
+    pub fn is_settled(&self) -> bool {
+        !self.0.unsettled.load(Ordering::Relaxed)
+    }
+
     /// Ends a statement: releases the locks that no claim needs any more.
     pub async fn settle(&self) {
-        if self.0.unsettled.load(Ordering::Relaxed) {
+        if !self.is_settled() {
             self.settle_all().await;
         }
     }

@@ -1,0 +1,85 @@
+//! The statements that a line has prepared: by text, and by the [`Statement`] that a caller holds.
+//!
+//! A [`Statement`] may run on any line, whose search path may give its text another meaning. So it only leads to the line's own entry
+//! for that text, without the text being hashed.
+
+use crate::database::named::Numbered;
+use crate::database::statement::{Source, Statement};
+use crate::session::{Prepared, Session};
+use crate::sql::types::{Type, Value};
+use ahash::RandomState;
+use lru::LruCache;
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+
+/// Maximum number of texts that a line keeps prepared.
+const KEEP_STATEMENTS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(255);
+/// Statements whose numbers differ by this share a slot.
+const SLOTS: usize = 64;
+
+/// A statement that the line has prepared.
+pub(super) struct Known {
+    pub(super) prepared: Arc<Prepared>,
+    /// The types of the values that it was prepared for, if its text leaves them open.
+    pub(super) hints: Vec<Option<Type>>,
+}
+
+impl Known {
+    fn serves(&self, values: &[Value], session: &Session) -> bool {
+        self.hints.iter().zip(values).all(|(hint, value)| value.is_null() || *hint == type_hint(value))
+            && session.is_current(&self.prepared)
+    }
+}
+
+pub(super) fn type_hint(value: &Value) -> Option<Type> {
+    (!value.is_null()).then(|| value.natural_type())
+}
+
+pub(super) struct Statements {
+    by_text: LruCache<Arc<str>, Arc<Known>, RandomState>,
+    /// The entries of recent [`Statement`]s, each with the text of that, whose address identifies it.
+    slots: [Option<(Arc<str>, Arc<Known>)>; SLOTS],
+    /// Texts with named parameters.
+    numbered: LruCache<String, Arc<Numbered>, RandomState>,
+}
+
+impl Default for Statements {
+    fn default() -> Statements {
+        Statements {
+            by_text: LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4)),
+            slots: [const { None }; SLOTS],
+            numbered: LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4)),
+        }
+    }
+}
+
+impl Statements {
+    /// The entry for a statement, if the session would prepare it in the same way for these values.
+    pub(super) fn get(&mut self, source: Source<'_>, values: &[Value], session: &Session) -> Option<Arc<Known>> {
+        if let Some(statement) = source.statement
+            && let Some((text, known)) = &self.slots[slot_of(statement)]
+            && Arc::ptr_eq(text, &statement.sql)
+            && known.serves(values, session)
+        {
+            return Some(known.clone());
+        }
+        let known = self.by_text.get(source.sql).filter(|known| known.serves(values, session))?;
+        if let Some(statement) = source.statement {
+            self.slots[slot_of(statement)] = Some((statement.sql.clone(), known.clone()));
+        }
+        Some(known.clone())
+    }
+
+    pub(super) fn put(&mut self, known: Arc<Known>) {
+        self.by_text.put(known.prepared.sql.clone(), known);
+    }
+
+    /// The text with numbers in place of its names.
+    pub(super) fn numbered(&mut self, sql: &str) -> Arc<Numbered> {
+        self.numbered.get_or_insert_ref(sql, || Arc::new(Numbered::of(sql))).clone()
+    }
+}
+
+fn slot_of(statement: &Statement) -> usize {
+    statement.prepared.number % SLOTS
+}

@@ -1,0 +1,99 @@
+//! The whole result of a call, and its rows as Rust values.
+//!
+//! The rows stay SQL values until the statement has ended, for two reasons. An attempt that is repeated must show the caller nothing.
+//! And a future that held the caller's type across a wait would be `Send` only if that type is.
+
+use super::from_row::FromRow;
+use super::row::{Fields, TextContext};
+use crate::error::{Error, ErrorKind, Result};
+use crate::session::{ColumnDesc, Row};
+use crate::sql::types::Value;
+use std::sync::Arc;
+
+/// Everything that a statement returned.
+#[derive(Default)]
+pub(super) struct Outcome {
+    pub(super) columns: Option<Arc<[ColumnDesc]>>,
+    pub(super) context: TextContext,
+    /// The number of rows that it changed.
+    pub(super) affected: u64,
+    /// The values of each batch before the last, row after row. The next batch is built in the memory of their rows.
+    earlier: Vec<Vec<Value>>,
+    pub(super) rows: Vec<Row>,
+}
+
+impl Outcome {
+    /// Adds a batch, before the next is fetched or with `is_last`.
+    pub(super) fn push(&mut self, mut rows: Vec<Row>, is_last: bool) {
+        let width = self.width();
+        if is_last || width == 0 {
+            return self.rows.append(&mut rows);
+        }
+        let mut values = Vec::with_capacity(rows.len() * width);
+        for mut row in rows {
+            debug_assert_eq!(row.len(), width, "a row has one value for each column");
+            values.append(&mut row);
+        }
+        self.earlier.push(values);
+    }
+
+    /// Drops the result, and returns the list of its last rows.
+    pub(super) fn clear(&mut self) -> Vec<Row> {
+        (self.columns, self.context) = (None, None);
+        self.earlier.clear();
+        std::mem::take(&mut self.rows)
+    }
+
+    fn width(&self) -> usize {
+        self.columns.as_ref().map_or(0, |columns| columns.len())
+    }
+
+    fn len(&self) -> usize {
+        self.rows.len() + self.earlier.iter().map(|values| values.len() / self.width()).sum::<usize>()
+    }
+
+    /// Reads all rows as `T`.
+    pub(super) fn all<T: FromRow>(&mut self) -> Result<Vec<T>> {
+        let mut all = Vec::with_capacity(self.len());
+        self.each(|row| all.push(row))?;
+        Ok(all)
+    }
+
+    /// Reads the only row as `T`, if there is one.
+    pub(super) fn optional<T: FromRow>(&mut self) -> Result<Option<T>> {
+        let mut only = None;
+        match self.len() {
+            0 if self.columns.is_some() => {}
+            0 | 1 => self.each(|row| only = Some(row))?,
+            count => {
+                let message = format!("the query returned {count} rows, but one is wanted");
+                return Err(Error::of_kind(ErrorKind::TooManyRows, message));
+            }
+        }
+        Ok(only)
+    }
+
+    /// Reads the only row as `T`.
+    pub(super) fn one<T: FromRow>(&mut self) -> Result<T> {
+        self.optional()?.ok_or_else(|| Error::of_kind(ErrorKind::NoRows, "the query returned no rows"))
+    }
+
+    fn each<T: FromRow>(&mut self, mut take: impl FnMut(T)) -> Result<()> {
+        let columns = self.columns.as_ref().ok_or_else(no_rows_at_all)?;
+        let (map, context) = (T::resolve(columns)?, &self.context);
+        let mut read = |row: &mut Row| T::from_fields(Fields::new(columns, row, context), &map).map(&mut take);
+        let mut row = Row::new();
+        for mut values in self.earlier.drain(..).map(Vec::into_iter) {
+            while values.len() > 0 {
+                row.clear();
+                row.extend(values.by_ref().take(columns.len()));
+                read(&mut row)?;
+            }
+        }
+        self.rows.iter_mut().try_for_each(read)
+    }
+}
+
+fn no_rows_at_all() -> Error {
+    Error::of_kind(ErrorKind::NoRows, "the statement returns no rows; use execute")
+}

@@ -1,0 +1,100 @@
+//! The plans that a session has checked, each with a stamp of the conditions under which it did.
+//!
+//! The plans of a [`Prepared`] are shared by all sessions, behind a lock, and each use checks one against the catalog, the search
+//! path, the settings and the role's rights. While none of these has changed, the session skips all that.
+//!
+//! Conditions are compared by address. The weak references keep an address from being used again, and make `Arc::make_mut` move a
+//! value that it changes. So uncommitted DDL needs no version, and nothing has to invalidate a stamp.
+//!
+//! Invariant: a plan has a stamp only if it was chosen under those conditions; if it serves all values, it was permitted too.
+
+use super::prepared::{Planned, Prepared};
+use crate::error::Error;
+use crate::session::Session;
+use quorate_exec::settings::Settings;
+use quorate_planner::catalog::{Actor, CatalogView, SearchPath};
+use std::sync::{Arc, Weak};
+
+/// Statements whose numbers differ by this share a slot.
+const SLOTS: usize = 64;
+
+/// All that decides which kept plan a statement runs, and whether it may, apart from statistics and values.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Stamp {
+    /// The number of the session's [`Conditions`].
+    generation: u64,
+    /// These two alternate between transactions, and matter to their own statements only.
+    may_write: bool,
+    is_as_of: bool,
+}
+
+#[derive(Default)]
+struct Conditions {
+    catalog: Weak<CatalogView>,
+    rights: Weak<CatalogView>,
+    settings: Weak<Settings>,
+    actor: Weak<Actor>,
+    path: Weak<SearchPath>,
+}
+
+/// The references are weak, so that a statement's memory is freed when its client drops it.
+struct Entry {
+    statement: Weak<Prepared>,
+    plan: Weak<Planned>,
+    stamp: Stamp,
+}
+
+/// The plans, made without values, that the session's recent statements have run.
+pub(in crate::session) struct StampedPlans {
+    conditions: Conditions,
+    generation: u64,
+    slots: Box<[Option<Entry>; SLOTS]>,
+}
+
+impl Default for StampedPlans {
+    fn default() -> StampedPlans {
+        StampedPlans { conditions: Conditions::default(), generation: 0, slots: Box::new([const { None }; SLOTS]) }
+    }
+}
+
+impl StampedPlans {
+    pub(super) fn get(&self, prepared: &Arc<Prepared>, stamp: Stamp) -> Option<Arc<Planned>> {
+        let entry = self.slots[prepared.number % SLOTS].as_ref()?;
+        if entry.stamp == stamp && is_same(&entry.statement, prepared) { entry.plan.upgrade() } else { None }
+    }
+
+    pub(super) fn put(&mut self, prepared: &Arc<Prepared>, plan: &Arc<Planned>, stamp: Stamp) {
+        let entry = Entry { statement: Arc::downgrade(prepared), plan: Arc::downgrade(plan), stamp };
+        self.slots[prepared.number % SLOTS] = Some(entry);
+    }
+}
+
+fn is_same<T>(known: &Weak<T>, current: &Arc<T>) -> bool {
+    std::ptr::eq(known.as_ptr(), Arc::as_ptr(current))
+}
+
+/// Makes `known` point to `current`. Returns whether it had to change.
+fn moves<T>(known: &mut Weak<T>, current: &Arc<T>) -> bool {
+    let has_changed = !is_same(known, current);
+    if has_changed {
+        *known = Arc::downgrade(current);
+    }
+    has_changed
+}
+
+impl Session {
+    /// The stamp of the statement that is about to run.
+    pub(super) fn stamp(&mut self) -> Result<Stamp, Error> {
+        let may_write = self.may_write_serializably();
+        let open = self.block.as_ref().and_then(|block| Some((block, block.view.as_ref()?)));
+        let (block, view) = open.ok_or_else(|| Error::internal("no transaction is open"))?;
+        let Conditions { catalog, rights, settings, actor, path } = &mut self.stamped.conditions;
+        let has_changed = moves(catalog, view)
+            | moves(rights, block.rights_view().unwrap_or(view))
+            | moves(settings, &self.settings)
+            | moves(actor, &self.identity.actor)
+            | moves(path, &self.path);
+        self.stamped.generation += u64::from(has_changed);
+        Ok(Stamp { generation: self.stamped.generation, may_write, is_as_of: block.as_of.is_some() })
+    }
+}
