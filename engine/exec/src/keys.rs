@@ -226,9 +226,14 @@ impl IndexLayout {
 
     /// The key of the row to which the entry with this value belongs; `primary` is the prefix of the primary index.
     pub fn row_key_of(&self, primary: &[u8], entry: &[u8]) -> Result<Vec<u8>> {
+        Ok([primary, self.primary_key_in(entry)?].concat())
+    }
+
+    /// The encoded primary key in the value of an entry.
+    pub fn primary_key_in<'e>(&self, entry: &'e [u8]) -> Result<&'e [u8]> {
         let mut included: &[u8] = if self.included.is_empty() { &[] } else { entry };
         self.suffix.iter().try_for_each(|descending| row::skip_key(&mut included, *descending))?;
-        Ok([primary, &entry[..entry.len() - included.len()]].concat())
+        Ok(&entry[..entry.len() - included.len()])
     }
 
     /// Encodes the longest prefix of key columns that are among the positions `places`, whose values are `values`.

@@ -56,6 +56,19 @@ const TPCC_PARTITIONS: &str = "
     INSERT INTO listed.stock SELECT * FROM stock;
     SET search_path = listed";
 
+/// The rows of a long VALUES list.
+const MANY: i64 = 100;
+const LOADED_SCHEMA: &str = "CREATE TABLE loaded (id bigint PRIMARY KEY, n bigint NOT NULL, note text NOT NULL)";
+/// Ten parents for each run, with ten children each.
+const FAMILY_SCHEMA: &str = "
+    CREATE TABLE parent (id bigint PRIMARY KEY);
+    CREATE TABLE child (id bigint PRIMARY KEY, parent bigint REFERENCES parent ON DELETE CASCADE, note text);
+    CREATE INDEX ON child (parent);
+    INSERT INTO parent SELECT generate_series(0, 319);
+    INSERT INTO child SELECT id, id % 320, 'a note' FROM generate_series(0, 3199) id;
+    ANALYZE parent, child";
+const DELETE_PARENTS: &str = "DELETE FROM public.parent WHERE id >= $1 AND id < $2";
+
 /// A kind of work on a cluster of so many nodes.
 pub struct Case {
     pub name: &'static str,
@@ -68,11 +81,15 @@ enum Work {
     Prepared(&'static str, fn(i64) -> [i64; 2], usize),
     /// A point read over the wire, with the key in its text.
     Text,
+    /// An INSERT of many rows over the wire, with the values in its text.
+    ManyValues,
+    /// A prepared DELETE of ten parents, which cascades to a hundred children.
+    Cascade,
     /// BEGIN, an update in each of two ranges, and COMMIT, over the wire.
     Transfer,
     /// A prepared statement of TPC-C with the number of its rows. All runs are in one block, which is begun and committed as text.
     InBlock(&'static str, usize),
-    /// The same on partitioned tables. These cases come last.
+    /// The same on partitioned tables. These cases follow all that use the tables of TPC-C.
     InPartitions(&'static str, usize),
     EmbeddedRead,
     EmbeddedScan,
@@ -107,6 +124,8 @@ pub const CASES: &[Case] = &[
     case("insert_order_line_in_partition", Work::InPartitions(INSERT_LINE, 0)),
     case("read_stock_in_partition", Work::InPartitions(READ_STOCK, 1)),
     case("delete_order_line_in_partition", Work::InPartitions(DELETE_LINE, 0)),
+    case("insert_100_rows_as_text", Work::ManyValues),
+    case("cascade_to_100_rows", Work::Cascade),
     Case { name: "two_ranges_on_three_nodes", nodes: 3, work: Work::Transfer },
 ];
 
@@ -156,6 +175,11 @@ impl Clients {
                 for (name, sql) in [("begin", "BEGIN"), ("pay", PAY), ("commit", "COMMIT")] {
                     self.wire.prepare(name, sql).await;
                 }
+            }
+            Work::ManyValues => self.db.batch(LOADED_SCHEMA).await.unwrap(),
+            Work::Cascade => {
+                self.db.batch(FAMILY_SCHEMA).await.unwrap();
+                self.wire.prepare(case.name, DELETE_PARENTS).await;
             }
             Work::InBlock(sql, _) => {
                 self.db.batch(TPCC_SCHEMA).await.unwrap();
@@ -221,6 +245,19 @@ impl Clients {
                 write!(self.text, "SELECT note FROM item WHERE id = {}", scattered(run) + 1).unwrap();
                 assert_eq!(self.wire.query(&self.text).await, 1);
             }
+            Work::ManyValues => {
+                self.text.clear();
+                self.text.push_str("INSERT INTO public.loaded VALUES");
+                for id in run * MANY..(run + 1) * MANY {
+                    write!(
+                        self.text,
+                        " ({id}, {run}, 'sixty bytes of text, as a name, an address or a note may have'),"
+                    )
+                    .unwrap();
+                }
+                self.wire.query(self.text.trim_end_matches(',')).await;
+            }
+            Work::Cascade => assert_eq!(self.wire.execute(case.name, &[10 * run, 10 * run + 10]).await, 0),
             Work::EmbeddedRead => {
                 assert_eq!(self.db.query_one::<String>(READ, (scattered(run) + 2,)).await.unwrap().len(), 60);
             }

@@ -380,6 +380,25 @@ fn queries_are_linear() {
 }
 
 #[test]
+fn long_lists_and_cascades_are_linear() {
+    const FAMILIES: &[&str] = &["
+        CREATE TABLE p (id int PRIMARY KEY);
+        CREATE TABLE c (id int PRIMARY KEY, p int REFERENCES p ON DELETE CASCADE DEFERRABLE);
+        CREATE INDEX ON c (p);
+        INSERT INTO p SELECT generate_series(1, {n});
+        INSERT INTO c SELECT k, k % {n} + 1 FROM generate_series(1, 3 * {n}) k"];
+    const ORPHANS: &str = "
+        SET CONSTRAINTS ALL DEFERRED;
+        INSERT INTO c SELECT -k, -k FROM generate_series(1, {n}) k;
+        DELETE FROM c WHERE id < 0";
+    assert_linear(&[
+        workload("long VALUES", 150, &[NUMBERED], &["INSERT INTO t VALUES (-1, 0, 0)<<, ({i}, '1'::int8, DEFAULT)>>"]),
+        workload("cascade through an index", 50, FAMILIES, &["DELETE FROM p"]),
+        workload("children that are gone at their check", 50, FAMILIES, &["BEGIN", ORPHANS, "COMMIT"]),
+    ]);
+}
+
+#[test]
 fn the_record_of_operations_is_linear() {
     const PUBLISHED: &[&str] = &["
         CREATE TABLE a (id int PRIMARY KEY, stay int4range, EXCLUDE USING gist (stay WITH &&));

@@ -17,10 +17,10 @@ impl Participant {
         }
     }
 
-    /// Counts a plain read of one key like a request. That is built only if a sample wants it.
-    pub(super) fn count_get(&self, meta: &TxnMeta, key: &[u8]) {
+    /// Counts a plain read of keys like a request. That is built only if a sample wants it.
+    pub(super) fn count_gets(&self, meta: &TxnMeta, keys: &[&[u8]]) {
         let request = || {
-            let reads = vec![Read::Get { key: key.to_vec() }];
+            let reads = keys.iter().map(|key| Read::Get { key: key.to_vec() }).collect();
             Request::Read { meta: *meta, reads, lock: None, speculative: false }
         };
         self.seams.requests.fetch_add(1, Ordering::Relaxed);

@@ -31,8 +31,34 @@ impl Participant {
     pub(crate) fn get_now(&self, generation: u64, meta: &TxnMeta, key: &[u8]) -> Option<Option<Bytes>> {
         let view = self.view_holding(generation, key)?;
         let value = self.read_admitted(&view, meta, &[key], |versions| versions.read_at(key, meta.read_id))?;
-        self.count_get(meta, key);
+        self.count_gets(meta, &[key]);
         Some(value)
+    }
+
+    /// The values at S of the first of `keys`, up to the one that uses up `room` bytes.
+    pub(crate) fn get_part_now(
+        &self,
+        generation: u64,
+        meta: &TxnMeta,
+        keys: &[&[u8]],
+        mut room: usize,
+    ) -> Option<Vec<Option<Bytes>>> {
+        let view = self.serving(generation).ok()?;
+        if !keys.iter().all(|key| view.descriptor.span.contains(key)) {
+            return None;
+        }
+        let values = self.read_admitted(&view, meta, keys, |versions| {
+            let mut gets = versions.gets(keys.iter().copied(), meta.read_id);
+            let mut values = Vec::with_capacity(keys.len());
+            while let Some(key) = keys.get(values.len()).filter(|_| room > 0) {
+                let value = gets.version(key)?.and_then(|version| version.value);
+                room = room.saturating_sub(value.as_ref().map_or(0, Bytes::len));
+                values.push(value);
+            }
+            Ok(values)
+        })?;
+        self.count_gets(meta, keys);
+        Some(values)
     }
 
     /// The results of a [`Request::Read`] without locks.
@@ -55,7 +81,7 @@ impl Participant {
         let unresolved = self.admit_with_lock(request, key)?;
         let found = self.read_under_lock(&view, request, key, unresolved.as_deref());
         match found {
-            Some(_) => self.count_get(&request.meta, key),
+            Some(_) => self.count_gets(&request.meta, &[key]),
             // The next request takes the lock under its own order, and may have to give it back.
             None => request.release(&mut self.state.lock(), &[key]),
         }

@@ -125,8 +125,7 @@ impl Transaction {
         }
         let mut parts = self.cut_writes().await?;
         let mut reads = if self.options.isolation == Isolation::Serializable {
-            // If the disk cannot be read, the read stays in the set, which is safe.
-            self.reads.spans(|key| self.overlay.has(key))
+            self.unwritten_reads(&parts)
         } else {
             self.promised_spans()
         };
@@ -143,6 +142,20 @@ impl Transaction {
             }
         }
         Ok((parts, outside))
+    }
+
+    /// The reads that no write of `parts` checks. The read set must be settled.
+    fn unwritten_reads(&self, parts: &[Part]) -> Vec<ReadSpan> {
+        if parts.iter().any(|part| part.is_large) {
+            // If the disk cannot be read, the read stays in the set, which is safe.
+            return self.reads.spans(|key| self.overlay.has(key));
+        }
+        // Both lists ascend, so one pass replaces a search for each key.
+        let mut writes = parts.iter().flat_map(|part| &part.writes).peekable();
+        self.reads.spans(|key| {
+            while writes.next_if(|write| *write.key < *key).is_some() {}
+            writes.peek().is_some_and(|write| write.key == key)
+        })
     }
 
     /// The spans of the row locks that a detached transaction keeps.

@@ -124,6 +124,35 @@ impl Transaction {
         self.read_many(keys, lock, columns, true, Values::Part).await
     }
 
+    /// [`Transaction::get_part`] without locks as a plain call, which copies no key. It declines with `None` unless one range of this
+    /// node has all keys, and the transaction has written none of them. The rows are not cached, since they are cheap to read again.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    pub fn get_part_now(&mut self, keys: &[&[u8]], columns: &Columns) -> Result<Option<Vec<Option<Bytes>>>> {
+        self.check_open()?;
+        let follows_wide_rows = self.get_width < usize::MAX || self.large_reads.next_keys.is_some();
+        if follows_wide_rows || self.is_deferred() || self.needs_room() {
+            return Ok(None);
+        }
+        let router = self.client.router();
+        let Some(route) = keys.first().and_then(|key| router.cached(key)) else { return Ok(None) };
+        let Some(leader) = router.participants.get(route.descriptor.id) else { return Ok(None) };
+        for key in keys {
+            check_key(key)?;
+            if self.overlay.get_before(key, self.sees)?.is_some() {
+                return Ok(None);
+            }
+        }
+        let values = leader.get_part_now(route.descriptor.generation, &self.meta(), keys, PART_BYTES);
+        let is_whole = |row: &Bytes| !self.lacks_values(row, columns);
+        let Some(values) = values.filter(|values| values.iter().flatten().all(is_whole)) else { return Ok(None) };
+        self.count_read(&route);
+        self.bound_reads();
+        keys.iter().zip(&values).for_each(|(key, value)| self.note_point(key, value.as_ref(), None, columns));
+        Ok(Some(values))
+    }
+
     /// Like [`Transaction::get_many_columns`], but each value comes back empty: for locks, and to learn which keys exist.
     ///
     /// # Errors

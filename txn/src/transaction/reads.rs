@@ -202,7 +202,7 @@ impl ReadSet {
 
     /// The spans that cover all reads, ascending and disjoint for the same columns; touching ones are joined. Point reads of
     /// keys for which `skip` holds are left out unless a span covers them.
-    pub fn spans(&self, skip: impl Fn(&[u8]) -> bool) -> Vec<ReadSpan> {
+    pub fn spans(&self, mut skip: impl FnMut(&[u8]) -> bool) -> Vec<ReadSpan> {
         let mut groups: SmallVec<[Vec<Span>; 8]> = SmallVec::from_elem(Vec::new(), self.columns.len() + 1);
         for (key, place) in self.points.iter().filter(|(key, _)| !skip(key)) {
             groups[*place].push(Span::point(key));

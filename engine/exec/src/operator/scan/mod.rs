@@ -6,7 +6,7 @@
 //!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
 //!   groups              scan, and jump            only the first rows of each (skip.rs)
-//!   secondary           scan, then get_part       unless the entry holds all that is needed
+//!   secondary           scan, then get_part       unless the entry holds all that is needed; a plain call if it can be (fetch.rs)
 //!   search              scans, then get_part      the rows that inverted indexes list (inverted.rs)
 //!   nearest             cells, then get_part      the rows that a vector index names (nearest.rs, an operator of its own)
 //! ```
@@ -19,6 +19,7 @@
 //!
 //! A scan locks only if all its rows come out of the query, and no more than its limit. Otherwise `lock.rs` does.
 
+mod fetch;
 mod inverted;
 pub(super) mod nearest;
 pub(super) mod points;
@@ -45,7 +46,7 @@ use quorate_storage::Span;
 use quorate_txn::{Columns, LockMode, LockWait, Reliance};
 use quorate_types::Value;
 use quorate_types::budget::Budget;
-use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::error::Result;
 use reduced::{Evaluation, ScanOutput};
 use spans::{read_spans, with_calls_made};
 use std::collections::VecDeque;
@@ -337,7 +338,10 @@ impl ScanOperator {
         let bytes = || entries.as_slice().iter().map(|(_, value)| value.len()).sum::<usize>();
         let _page = if context.env.may_recurse() { Some(Budget::of(2 * bytes())?) } else { None };
         if !locks_rows(scan, context) || scan.filter.is_none() {
-            return Ok(entry_rows(scan, layout, entries, context).await?.into_iter().flatten().collect());
+            let found = entry_rows(scan, layout, entries, context).await?;
+            let mut rows = Vec::with_capacity(found.len());
+            rows.extend(found.into_iter().flatten());
+            return Ok(rows);
         }
         let rows = stored_pairs(scan, layout, entries, false, context).await?.into_iter().flatten().collect();
         self.found = passing_keys(scan, layout, rows, context).await?.into_iter();
@@ -458,6 +462,13 @@ pub(super) async fn entry_rows(
         }
         return Ok(rows);
     }
+    if let Some(values) = fetch::rows_now(scan, layout, pairs, context)? {
+        for value in values {
+            let row = layout.decode_lazily(&value.ok_or_else(fetch::entry_without_row)?)?;
+            rows.push(if passes(scan, &row, context).await? { Some(layout.complete(row)?) } else { None });
+        }
+        return Ok(rows);
+    }
     let locks = locks_rows(scan, context);
     let mut stored = stored_pairs(scan, layout, pairs, locks && scan.filter.is_none(), context).await?;
     let is_read_again = locks && scan.filter.is_some();
@@ -507,7 +518,7 @@ async fn stored_pairs(
         false => context.reader().loading_nothing().get_part(&keys, None, &layout.used).await?,
     };
     if values.contains(&None) && !scan.skips_locked() {
-        return Err(Error::new(SqlState::DATA_CORRUPTED, "an index entry has no row"));
+        return Err(fetch::entry_without_row());
     }
     if is_sifted && values.iter().flatten().any(|row| sieve::needs_values(layout, row)) {
         boxed(|| sieve::load_part(scan, layout, &keys, &mut values, context)).await?;
