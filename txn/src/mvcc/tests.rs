@@ -61,6 +61,14 @@ fn pages(engine: &MemoryEngine, at: TxnId, reverse: bool) -> Vec<(u8, u8)> {
     found
 }
 
+/// The pairs of the keys from 1 to 31, read together.
+fn read_together(versions: Versions<'_>, at: TxnId) -> Vec<(u8, u8)> {
+    // Many absent keys come first, so that the cursor begins among the least ones.
+    let keys = Vec::from_iter((0..20).map(|key| vec![0, key]).chain((1..32).map(|key| vec![key])));
+    let mut gets = versions.gets(keys.iter().map(Vec::as_slice), at);
+    keys.iter().filter_map(|key| Some((key[0], gets.version(key).unwrap()?.value?[0]))).collect()
+}
+
 /// The first key of `span` that changed, searched one key at a time.
 fn first_change(engine: &MemoryEngine, mut span: Span, interval: (TxnId, TxnId)) -> Option<Vec<u8>> {
     loop {
@@ -132,6 +140,15 @@ proptest! {
     }
 
     #[test]
+    fn keys_that_are_read_together_show_the_state_at_their_id(
+        writes in prop::collection::vec((1u8..32, any::<Option<u8>>()), 0..80),
+        step in 0..82u64,
+    ) {
+        let (engine, at) = (committed(&writes), TxnId(SPACING * step));
+        prop_assert_eq!(read_together(versions(&engine), at), Vec::from_iter(state_at(&writes, at)));
+    }
+
+    #[test]
     fn reads_see_the_state_at_their_id(writes in prop::collection::vec((0u8..8, any::<Option<u8>>()), 0..30)) {
         let engine = committed(&writes);
         for at in (0..=writes.len() + 1).map(|n| TxnId(SPACING * n as u64 + 5)) {
@@ -175,6 +192,7 @@ fn seen(versions: Versions<'_>, steps: u64) -> Vec<String> {
             seen.push(format!("{:?} {:?}", scanned.pairs, scanned.resume));
         }
         seen.extend((0..8).map(|key| format!("{:?}", versions.read_at(&[key], at))));
+        seen.push(format!("{:?}", read_together(versions, at)));
         for to in ids().filter(|to| at <= *to) {
             let changed = |span| {
                 versions.changed_in(&span, (at, to), &|one, other| one.is_some() && one == other, &mut 10_000).unwrap()

@@ -43,7 +43,7 @@ impl Participant {
         keys: &[&[u8]],
         mut room: usize,
     ) -> Option<Vec<Option<Bytes>>> {
-        let view = self.serving(generation).ok()?;
+        let view = self.view_holding(generation, keys.first()?)?;
         if !keys.iter().all(|key| view.descriptor.span.contains(key)) {
             return None;
         }
