@@ -144,9 +144,11 @@ impl Participant {
         unresolved: Option<&Unresolved>,
     ) -> Option<Option<Bytes>> {
         let at = request.meta.read_id;
+        if request.after > at {
+            return None;
+        }
         let newest = self.checked(view, at, Versions::new(self.engine.as_ref(), unresolved).newest(key))?;
-        let is_newer = newest.as_ref().is_some_and(|version| version.id > at) && !planted("plain-lock-overtaken");
-        if is_newer || request.after > at {
+        if newest.as_ref().is_some_and(|version| version.id > at) && !planted("plain-lock-overtaken") {
             return None;
         }
         let value = newest.and_then(|version| version.value);
