@@ -9,7 +9,8 @@
 //! | the elements of a list are parsed one by one | `elements` |
 //!
 //! A statement that sqlparser lacks altogether gets a parser of our own in `statement/`. Two more files make up for other limits of
-//! sqlparser: `extent` finds where an expression ends, which its spans do not say, and `rows` reads the rows of a bulk INSERT without trees.
+//! sqlparser: `extent` finds where an expression ends, which its spans do not say, and `rows` reads the rows of a bulk INSERT
+//! without trees.
 
 pub(crate) mod conflict;
 pub(crate) mod dialect;

@@ -20,7 +20,9 @@ use crate::statement::{Statement, StatementKind};
 use quorate_types::error::Result;
 use quorate_types::meter;
 use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::ast::{CastKind, DataType, Expr, Insert, Parens, SetExpr, Statement as Tree};
+use sqlparser::ast::{
+    CastKind, DataType, Expr, Ident, Insert, Parens, SetExpr, Statement as Tree, UnaryOperator, Value,
+};
 use sqlparser::tokenizer::{Token as SqlToken, TokenWithSpan};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -137,13 +139,33 @@ impl BulkRows {
             let start = self.base + at as usize;
             AttachedToken(TokenWithSpan { token, span: span_of(start, start + 1) })
         };
-        let tree = |cell: &Cell| tree_of(&self.text, self.base, cell.start as usize..cell.end as usize);
         let mut rows = Vec::with_capacity(self.count());
         for (cells, &[opening, closing]) in self.cells.chunks(self.width).zip(&self.parentheses) {
             let (opening_token, closing_token) = (mark(SqlToken::LParen, opening), mark(SqlToken::RParen, closing));
-            rows.push(Parens { opening_token, content: cells.iter().map(tree).collect::<Result<_>>()?, closing_token });
+            let content = cells.iter().map(|cell| self.tree(*cell)).collect::<Result<_>>()?;
+            rows.push(Parens { opening_token, content, closing_token });
         }
         Ok(rows)
+    }
+
+    /// The tree of one value. The usual ones are built here, since starting a parser costs many times as much.
+    fn tree(&self, cell: Cell) -> Result<Expr> {
+        let bytes = cell.start as usize..cell.end as usize;
+        let (text, start, end) = (&self.text[bytes.clone()], self.base + bytes.start, self.base + bytes.end);
+        let literal = |value: Value, start| Expr::Value(value.with_span(span_of(start, end)));
+        let number = |digits: &str, start| literal(Value::Number(digits.to_owned(), false), start);
+        Ok(match (cell.kind, cell.cast) {
+            (Kind::Null, None) => literal(Value::Null, start),
+            (Kind::Bool(value), None) => literal(Value::Boolean(value), start),
+            (Kind::Number, None) => match text.strip_prefix('-') {
+                Some(digits) => Expr::UnaryOp { op: UnaryOperator::Minus, expr: Box::new(number(digits, start + 1)) },
+                None => number(text, start),
+            },
+            (Kind::String, None) => literal(Value::SingleQuotedString(unquoted(text).into_owned()), start),
+            (Kind::Parameter, None) => literal(Value::Placeholder(text.to_owned()), start),
+            _ if text.eq_ignore_ascii_case("default") => Expr::Identifier(Ident::with_span(span_of(start, end), text)),
+            _ => tree_of(&self.text, self.base, bytes)?,
+        })
     }
 }
 
@@ -263,6 +285,7 @@ impl<'a> Reader<'a> {
             }
         };
         let width = self.rows.cells.len() - before;
+        meter::keep(size_of::<[u32; 2]>());
         self.rows.parentheses.push([opening.start as u32, closing.start as u32]);
         let earlier = std::mem::replace(&mut self.rows.width, width);
         (before == 0 || earlier == width).then_some(())
