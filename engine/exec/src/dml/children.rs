@@ -10,6 +10,7 @@ use super::stored_rows::StoredRows;
 use super::{Row, TableLayout, presence};
 use crate::catalog::read_filter;
 use crate::eval::Env;
+use crate::keys::IndexLayout;
 use crate::memory::LISTED;
 use crate::operator::table;
 use bytes::Bytes;
@@ -182,6 +183,14 @@ pub(super) async fn find_children(
     Ok(found)
 }
 
+/// Whether the entries under a key in the searched index are those of its children, and no others. An index that repeats a column
+/// may lack another, and one in a collation of its own may take other strings for equal than the parent does.
+fn lists_just_children(link: &ForeignKeyLink, index: &IndexLayout) -> bool {
+    let leading = || index.columns.iter().take(link.child_columns.len()).filter(|column| column.language.is_none());
+    let leads_once = |place: &usize| leading().filter(|column| column.place == *place).count() == 1;
+    link.child_index.is_some() && link.child_columns.iter().all(leads_once) && compares_exactly(link)
+}
+
 /// Like [`find_children`], but returns the keys of the rows. If all are wanted, and an index lists just them, no row is read.
 pub(super) async fn find_child_keys(
     txn: &mut Transaction,
@@ -192,9 +201,7 @@ pub(super) async fn find_child_keys(
 ) -> Result<Vec<Vec<Vec<u8>>>> {
     let layout = search_layout(link);
     let index = layout.index(link.child_index);
-    // An index in a collation of its own may take other strings for equal than the parent does.
-    let has_bytes = index.columns.iter().take(link.child_columns.len()).all(|column| column.language.is_none());
-    if most < usize::MAX || link.child_index.is_none() || !has_bytes || !compares_exactly(link) {
+    if most < usize::MAX || !lists_just_children(link, index) {
         let found = find_children(txn, env, &layout, link, keys, most).await?;
         return Ok(found.iter().map(|rows| rows.iter().map(|row| layout.primary.row_key(row)).collect()).collect());
     }

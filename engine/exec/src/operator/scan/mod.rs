@@ -338,9 +338,8 @@ impl ScanOperator {
         let bytes = || entries.as_slice().iter().map(|(_, value)| value.len()).sum::<usize>();
         let _page = if context.env.may_recurse() { Some(Budget::of(2 * bytes())?) } else { None };
         if !locks_rows(scan, context) || scan.filter.is_none() {
-            let found = entry_rows(scan, layout, entries, context).await?;
-            let mut rows = Vec::with_capacity(found.len());
-            rows.extend(found.into_iter().flatten());
+            #[expect(clippy::filter_map_identity, reason = "unlike `flatten`, it collects in place")]
+            let rows = entry_rows(scan, layout, entries, context).await?.into_iter().filter_map(|row| row).collect();
             return Ok(rows);
         }
         let rows = stored_pairs(scan, layout, entries, false, context).await?.into_iter().flatten().collect();
