@@ -217,14 +217,41 @@ item
 (1,a,10,One,"q  ",1.50,1,20,7)
 SELECT 1
 
+-- Copied columns keep their values after a change of their type, and beside a document that the filter searches.
+CREATE TYPE mood AS ENUM ('sad', 'glad');
+CREATE TABLE kept (id int PRIMARY KEY, raw bytea, mood mood, small int2, name varchar(3), doc jsonb, n int);
+INSERT INTO kept VALUES (1, '\x01', 'glad', -5, 'abc', '{"k": 1}', 0), (2, NULL, NULL, NULL, NULL, '{"k": 2}', 0);
+ALTER TABLE kept ALTER small TYPE int8, ALTER name TYPE text;
+UPDATE kept SET n = 1 WHERE doc ->> 'k' = '1' RETURNING doc || '{"l": 2}' AS more;
+UPDATE kept SET n = 2 WHERE id = 2 AND doc ? 'k'; TABLE kept ORDER BY id
+----
+CREATE TYPE
+CREATE TABLE
+INSERT 0 2
+ALTER TABLE
+more
+{"k": 1, "l": 2}
+UPDATE 1
+UPDATE 1
+id | raw | mood | small | name | doc | n
+1 | \x01 | glad | -5 | abc | {"k": 1} | 1
+2 | NULL | NULL | NULL | NULL | {"k": 2} | 2
+SELECT 2
+
+-- The only untouched columns are of types that cannot carry the stored row.
+UPDATE kept SET small = NULL, name = 'longer', doc = NULL, n = n + 1 WHERE id = 1; SELECT * FROM kept WHERE id = 1
+----
+UPDATE 1
+id | raw | mood | small | name | doc | n
+1 | \x01 | glad | NULL | longer | NULL | 2
+SELECT 1
+
 -- Quorate only from here on: the rule shows in EXPLAIN.
 CREATE FUNCTION is_fused(statement text) RETURNS boolean LANGUAGE plpgsql AS $$
-DECLARE line text;
+DECLARE plan text;
 BEGIN
-  FOR line IN EXECUTE 'EXPLAIN (VERBOSE) ' || statement USING 1 LOOP
-    IF line LIKE 'Rules:%point_plan%' THEN RETURN true; END IF;
-  END LOOP;
-  RETURN false;
+  EXECUTE 'EXPLAIN (VERBOSE, FORMAT JSON) ' || statement INTO plan USING 1;
+  RETURN plan LIKE '%"Rules": %point_plan%';
 END $$;
 SELECT array_agg(at ORDER BY at) AS left_to_operators FROM cases WHERE statement !~ 'stock' AND NOT is_fused(statement)
 ----

@@ -165,7 +165,7 @@ impl Run {
     }
 
     pub(crate) async fn advance(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
-        if std::mem::take(&mut self.is_point) {
+        if std::mem::take(&mut self.is_point) && !txn.is_deferred() {
             // A routine may run such statements in a loop.
             interrupt::turn(1).await?;
             give_way().await;

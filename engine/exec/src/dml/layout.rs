@@ -137,12 +137,27 @@ impl TableLayout {
     pub fn set_pair(&self, pair: &mut Pair, index: Option<usize>, row: &[Value]) -> bool {
         let has_entry = self.set_keys(pair, index, row);
         if index.is_none() {
-            let mut writer = row::RowWriter::new(&mut pair.1);
-            for (id, place, _) in &self.all_columns {
-                self.push_column(&mut writer, (*id, *place), &row[*place]);
-            }
+            self.encode(row, &mut pair.1);
         }
         has_entry
+    }
+
+    /// Appends the stored form of a whole row.
+    fn encode(&self, row: &[Value], out: &mut Vec<u8>) {
+        let mut writer = row::RowWriter::new(out);
+        for (id, place, _) in &self.all_columns {
+            self.push_column(&mut writer, (*id, *place), &row[*place]);
+        }
+    }
+
+    /// Puts the stored form of a change's new row, whole or partial, into the empty `out`. Returns the write that it needs.
+    pub(super) fn encode_new(&self, client: &Client, new: &[Value], out: &mut Vec<u8>) -> Result<NewEntry> {
+        match PartialRow::of(self, new) {
+            Some(partial) => partial.encode(out)?,
+            None => self.encode(new, out),
+        }
+        let is_wide = client.is_too_wide(out.len()) || new.iter().any(row::is_unread);
+        Ok(if is_wide { NewEntry::Wide } else { NewEntry::Plain })
     }
 
     /// Adds the value of the column with this id and position to a stored row.
@@ -184,14 +199,8 @@ impl TableLayout {
     ) -> Result<NewEntry> {
         let Some(new) = change.after() else { return Ok(NewEntry::Needless) };
         if index.is_none() {
-            if let Some(partial) = PartialRow::of(self, new) {
-                self.set_keys(after, None, new);
-                partial.encode(&mut after.1)?;
-            } else {
-                self.set_pair(after, None, new);
-            }
-            let is_wide = client.is_too_wide(after.1.len()) || new.iter().any(row::is_unread);
-            return Ok(if is_wide { NewEntry::Wide } else { NewEntry::Plain });
+            self.set_keys(after, None, new);
+            return self.encode_new(client, new, &mut after.1);
         }
         let old = change.before();
         let is_needless = old.is_some_and(|old| self.has_same_keys(index, old, new))

@@ -86,10 +86,8 @@ impl<'p> SingleWriter<'p> {
         self.check_row(context.env, change)?;
         let (layout, Pairs { row, entries: [before, after] }) = (self.store.layout, pairs);
         refuse_newer_values(context.client, &layout.table, std::iter::once(change.row().as_slice())).ok()?;
-        let Some(new) = change.after() else { return layout.set_keys(row, None, change.row()).then_some(()) };
-        if layout.new_entry(context.client, None, change, before, row).ok()? != NewEntry::Plain {
-            return None;
-        }
+        layout.set_keys(row, None, change.row());
+        let Some(new) = change.after() else { return Some(()) };
         if change.before().is_none() && layout.checks_keys(None) && !is_free_now(context.txn, &row.0) {
             return None;
         }
@@ -102,7 +100,11 @@ impl<'p> SingleWriter<'p> {
             }
         }
         let mut links = self.store.rules.foreign_keys.iter().zip(self.parents);
-        links.all(|(link, index)| foreign_key::has_parent_now(context.txn, link, index, change)).then_some(())
+        if !links.all(|(link, index)| foreign_key::has_parent_now(context.txn, link, index, change)) {
+            return None;
+        }
+        // The encoding comes last, since the reads decline for every key at another node.
+        (layout.encode_new(context.client, new, &mut row.1).ok()? == NewEntry::Plain).then_some(())
     }
 
     /// The steps that read no other row.

@@ -211,7 +211,8 @@ impl Run<'_> {
         // Replays need only the check that has failed. Without the others, a story that differs only now and then may
         // pass.
         let last = outcome.steps.len() - 1;
-        let only_compares = |step: &Step| matches!(step, Step::Check(check, _) if !matches!(check, Check::Vectors | Check::Stream | Check::RulesOff));
+        let acting = [Check::Vectors, Check::Stream, Check::RulesOff];
+        let only_compares = |step: &Step| matches!(step, Step::Check(check, _) if !acting.contains(check));
         let needed = outcome.steps.iter().enumerate().filter(|(at, step)| *at == last || !only_compares(step));
         let steps: Vec<Step> = needed.map(|(_, step)| step.clone()).collect();
         let found = match self.differs(&steps, &outline).await? {

@@ -124,6 +124,11 @@ fn adapt_scan(scan: &Scan, layout: &mut ScanLayout, above: &[Use]) {
             parsed_later.extend(is_parsed.then_some(*slot));
         }
     }
+    for (_, slot, ty) in lazy.partial.iter_mut().flat_map(|partial| &mut partial.columns) {
+        if parsed_later.contains(slot) {
+            *ty = Type::Json;
+        }
+    }
     layout.unparsed =
         (lazy.row_columns != layout.row_columns).then(|| Box::new(Unparsed { layout: lazy, parsed_later }));
     layout.key_only = key_only(scan, layout, above);

@@ -121,6 +121,7 @@ async fn play_with_restarts(sides: &mut [Side; 2], story: &Story) -> Result<Outc
 
 async fn play_once(sides: &mut [Side; 2], story: &Story, restarts: &Restarts) -> Result<Outcome, String> {
     futures::try_join!(sides[0].begin(story), sides[1].begin(story))?;
+    sides[1].choose_rules(story).await?;
     let (steps, mut outcome) = (story.steps_to_the_end(), Outcome::default());
     let played = match story.is_mixed {
         true => mixed::play(&mut sides[1], &steps, &mut outcome).await,

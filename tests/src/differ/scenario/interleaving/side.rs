@@ -111,6 +111,12 @@ impl Side {
         self.observer.rows(&format!("CALL {schema}.refill()")).await.map(drop)
     }
 
+    /// Switches the rules of Quorate's optimizer as the story says.
+    pub async fn choose_rules(&self, story: &Story) -> Result<(), String> {
+        self.set(if story.is_unfused { "SET optimizer_rules_off = 'point_plan'" } else { "RESET optimizer_rules_off" })
+            .await
+    }
+
     /// Ends the statements and transactions that a story has left.
     pub async fn end(&mut self) -> Result<(), String> {
         for at in 0..SESSIONS {

@@ -1,8 +1,9 @@
 //! The steps of a seed, and their form in a script.
 //!
 //! ```text
-//!   -- mixed levels                                       both of these lines are optional
+//!   -- mixed levels                                       these three lines are optional
 //!   -- split tables
+//!   -- without point_plan
 //!   /* 1 */ BEGIN;
 //!   /* 3 */ DELETE FROM item WHERE id = 1; -- one lock    the session, the statement, and the notes of rules.txt
 //! ```
@@ -21,6 +22,7 @@ pub(super) const SET_LEVEL: &str = "SET default_transaction_isolation = ";
 const STEPS: usize = 40;
 const MIXED: &str = "-- mixed levels";
 const SPLIT: &str = "-- split tables";
+const UNFUSED: &str = "-- without point_plan";
 
 /// A statement of one session.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,6 +39,8 @@ pub struct Story {
     pub(super) is_mixed: bool,
     /// Whether the rows lie in several ranges.
     pub(super) is_split: bool,
+    /// Whether Quorate plays without the rule `point_plan`.
+    pub(super) is_unfused: bool,
     pub(super) steps: Vec<Step>,
 }
 
@@ -62,13 +66,14 @@ impl Step {
 }
 
 impl Story {
-    /// The story of a seed. Every third one has mixed levels.
+    /// The story of a seed. Every third one has mixed levels, and every fourth one plays without `point_plan`.
     ///
     /// # Errors
     /// A template names a rule that does not exist.
     pub fn of_seed(rules: &str, seed: u64) -> Result<Story, String> {
         let mut rng = StdRng::seed_from_u64(seed);
-        let mut story = Story { is_mixed: seed % 3 == 2, is_split: rng.random(), steps: Vec::new() };
+        let mut story =
+            Story { is_mixed: seed % 3 == 2, is_split: rng.random(), is_unfused: seed % 4 == 3, steps: Vec::new() };
         let mut expander = Expander { rules: parse(rules), facts: Rules::new(), rng, counter: 0, tries: 0 };
         story.write(&mut expander).ok_or("a template names a rule that does not exist")?;
         Ok(story)
@@ -109,7 +114,8 @@ impl Story {
         let lines = || text.lines().map(str::trim);
         let steps = lines().filter(|line| !line.is_empty() && !line.starts_with("--")).map(step);
         let has = |mark: &str| lines().any(|line| line == mark);
-        Ok(Story { is_mixed: has(MIXED), is_split: has(SPLIT), steps: steps.collect::<Result<_, _>>()? })
+        let steps = steps.collect::<Result<_, _>>()?;
+        Ok(Story { is_mixed: has(MIXED), is_split: has(SPLIT), is_unfused: has(UNFUSED), steps })
     }
 
     /// The steps, and enough rounds of COMMIT to end any chain of waits.
@@ -120,7 +126,7 @@ impl Story {
 
     /// The lines of its script before the first step.
     pub(super) fn head(&self) -> String {
-        let marks = [(self.is_mixed, MIXED), (self.is_split, SPLIT)];
+        let marks = [(self.is_mixed, MIXED), (self.is_split, SPLIT), (self.is_unfused, UNFUSED)];
         marks.into_iter().filter(|(applies, _)| *applies).flat_map(|(_, mark)| [mark, "\n"]).collect()
     }
 }
