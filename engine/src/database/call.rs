@@ -44,12 +44,12 @@ impl Call {
         params: impl Params,
         read: fn(&mut Outcome) -> Result<T>,
     ) -> Result<T> {
+        let mut buffers = self.line.buffers(params);
         let mut inner = self.lock(source.sql).await?;
-        inner.arguments.set(params);
-        let ran = inner.run(&self.line.watch, source).await;
-        let result = ran.and_then(|()| self.check_pooled(&inner)).and_then(|()| read(&mut inner.outcome));
-        inner.forget_outcome();
+        let ran = inner.run(&self.line.watch, source, &mut buffers).await.and_then(|()| self.check_pooled(&inner));
         drop(inner);
+        let result = ran.and_then(|()| read(&mut buffers.outcome));
+        self.line.keep(buffers);
         self.end();
         result
     }
@@ -82,11 +82,12 @@ impl Call {
 
     /// Starts a statement whose rows come later.
     pub(super) async fn stream<T: FromRow>(self, source: Source<'_>, params: impl Params) -> Result<Rows<T>> {
+        let mut buffers = self.line.buffers(params);
         let mut inner = self.lock(source.sql).await?;
-        inner.arguments.set(params);
-        let started = inner.start(&self.line.watch, source).await;
+        let started = inner.start(&self.line.watch, source, &mut buffers.arguments).await;
         let context = started.as_ref().ok().and_then(|execution| inner.text_context(execution));
         drop(inner);
+        self.line.keep(buffers);
         match started {
             Ok(execution) => Rows::new(self, execution, context),
             Err(error) => {

@@ -4,6 +4,7 @@
 //!  lock ─► busy = true ─► statement ─► busy = false ─► unlock        a future dropped in between leaves busy = true
 //! ```
 //! Invariant: while `busy` is set and the lock is free, a call was cancelled halfway, and the line runs nothing more.
+//! Invariant: the caller's conversions of parameters and rows run outside of the lock, so they may make calls of their own.
 
 mod copy;
 mod known;
@@ -11,7 +12,7 @@ mod known;
 use super::named::Numbered;
 use super::nested::Watch;
 use super::outcome::Outcome;
-use super::params::{self, Arguments};
+use super::params::{self, Arguments, Params};
 use super::row::TextContext;
 use super::statement::Source;
 use crate::error::{Error, ErrorKind, Result, SqlState};
@@ -19,7 +20,7 @@ use crate::session::{
     CancelHandle, ColumnDesc, CommandTag, CopyFormat, CopyRows, ExecuteMode, Execution, Gateway, Notice, Prepared,
     ResultSink, Session, Started, TransactionStatus, failed_transaction,
 };
-use crate::sql::types::{Type, TypeContext};
+use crate::sql::types::{Type, TypeContext, Value};
 use async_trait::async_trait;
 use futures::future::{Either, ready};
 use known::{Known, Statements, type_hint};
@@ -36,8 +37,17 @@ pub(super) struct Line {
     inner: Mutex<Inner>,
     /// Executions whose rows were dropped; closed by the next call. Held for moments only.
     abandoned: parking_lot::Mutex<Vec<Execution>>,
+    /// The emptied buffers of an earlier call. Held for moments only.
+    spare: parking_lot::Mutex<Option<Box<Buffers>>>,
     cancel: CancelHandle,
     pub(super) watch: Watch,
+}
+
+/// The parameters and the result of one call.
+#[derive(Default)]
+pub(super) struct Buffers {
+    pub(super) arguments: Arguments,
+    pub(super) outcome: Outcome,
 }
 
 pub(super) struct Inner {
@@ -45,10 +55,6 @@ pub(super) struct Inner {
     statements: Statements,
     /// The statement that runs, or ran last.
     current: Option<Arc<Known>>,
-    /// The parameters of the next statement.
-    pub(super) arguments: Arguments,
-    /// The result of [`Inner::run`], until [`Inner::forget_outcome`].
-    pub(super) outcome: Outcome,
     /// The notices that batches have taken from the session.
     notices: Vec<Notice>,
     busy: bool,
@@ -91,15 +97,29 @@ impl Line {
                 session,
                 statements: Statements::default(),
                 current: None,
-                arguments: Arguments::default(),
-                outcome: Outcome::default(),
                 notices: Vec::new(),
                 busy: false,
                 touched: false,
                 failure: None,
             }),
             abandoned: parking_lot::Mutex::default(),
+            spare: parking_lot::Mutex::default(),
         }
+    }
+
+    /// Buffers for a call with these parameters.
+    pub(super) fn buffers(&self, params: impl Params) -> Box<Buffers> {
+        let mut buffers = self.spare.lock().take().unwrap_or_default();
+        buffers.arguments.names = params.param_names();
+        params.append_values(&mut buffers.arguments.values);
+        buffers
+    }
+
+    /// Empties the buffers of a call, and keeps them for the next.
+    pub(super) fn keep(&self, mut buffers: Box<Buffers>) {
+        buffers.arguments.clear();
+        buffers.outcome.clear();
+        *self.spare.lock() = Some(buffers);
     }
 
     /// Waits for the line.
@@ -218,40 +238,43 @@ impl Inner {
 
     /// The statement of a text, parsed now or earlier, without the help of values.
     pub(super) async fn prepare(&mut self, sql: &str) -> Result<Arc<Prepared>> {
-        self.arguments.clear();
         let known = match self.statements.get(Source::text(sql), &[], &self.session) {
             Some(known) => known,
-            None => self.prepare_anew(sql).await?,
+            None => self.prepare_anew(sql, &[]).await?,
         };
         Ok(known.prepared.clone())
     }
 
     #[crate::boxed]
-    async fn prepare_anew(&mut self, sql: &str) -> Result<Arc<Known>> {
+    async fn prepare_anew(&mut self, sql: &str, values: &[Value]) -> Result<Arc<Known>> {
         self.busy = true;
-        let known = self.analyse(sql).await;
+        let known = self.analyse(sql, values).await;
         let known = Arc::new(self.settle(known)?);
         self.statements.put(known.clone());
         Ok(known)
     }
 
-    /// The arguments help where the text alone leaves types open.
-    async fn analyse(&mut self, sql: &str) -> Result<Known> {
+    /// The values help where the text alone leaves types open.
+    async fn analyse(&mut self, sql: &str, values: &[Value]) -> Result<Known> {
         if let Some(prepared) = self.session.prepare_untyped(sql).await? {
             return Ok(Known { prepared, hints: Vec::new() });
         }
-        let hints: Vec<_> = self.arguments.values.iter().map(type_hint).collect();
+        let hints: Vec<_> = values.iter().map(type_hint).collect();
         let prepared = self.session.prepare(sql, &hints).await?;
         Ok(Known { prepared, hints })
     }
 
-    /// Starts a statement with the line's arguments.
-    pub(super) async fn start(&mut self, watch: &Watch, source: Source<'_>) -> Result<Execution> {
-        let started = match self.start_now(source) {
+    /// Starts a statement.
+    pub(super) async fn start(
+        &mut self,
+        watch: &Watch,
+        source: Source<'_>,
+        arguments: &mut Arguments,
+    ) -> Result<Execution> {
+        let started = match self.start_now(source, arguments) {
             Either::Left(result) => result.into_inner(),
             Either::Right(mut rest) => watch.run(Pin::new(&mut rest)).await,
         };
-        self.arguments.clear();
         let execution = self.settle(started)?;
         if execution.is_copy() {
             return Err(self.refuse_copy(execution).await);
@@ -262,31 +285,33 @@ impl Inner {
         Ok(execution)
     }
 
-    fn start_now<'s>(&'s mut self, source: Source<'s>) -> Started<'s> {
-        let numbered = match self.number_arguments(source.sql) {
+    fn start_now<'s>(&'s mut self, source: Source<'s>, arguments: &'s mut Arguments) -> Started<'s> {
+        let numbered = match self.number_arguments(source.sql, arguments) {
             Ok(numbered) => numbered,
             Err(error) => return Either::Left(ready(Err(error))),
         };
         let wanted = numbered.as_ref().map_or(source, |numbered| Source::text(&numbered.sql));
-        match self.statements.get(wanted, &self.arguments.values, &self.session) {
-            Some(known) => self.start_known(known),
+        let values = &mut arguments.values;
+        match self.statements.get(wanted, values, &self.session) {
+            Some(known) => self.start_known(known, values),
             None => Either::Right(Box::pin(async move {
-                let known = self.prepare_anew(numbered.as_ref().map_or(source.sql, |numbered| &numbered.sql)).await?;
-                self.start_known(known).await
+                let sql = numbered.as_ref().map_or(source.sql, |numbered| &numbered.sql);
+                let known = self.prepare_anew(sql, values).await?;
+                self.start_known(known, values).await
             })),
         }
     }
 
     /// Puts named arguments in the order of their numbers, and returns the text with those.
-    fn number_arguments(&mut self, sql: &str) -> Result<Option<Arc<Numbered>>> {
-        let Some(names) = self.arguments.names.take() else { return Ok(None) };
+    fn number_arguments(&mut self, sql: &str, arguments: &mut Arguments) -> Result<Option<Arc<Numbered>>> {
+        let Some(names) = arguments.names.take() else { return Ok(None) };
         let numbered = self.statements.numbered(sql);
-        self.arguments.values = numbered.arrange(&names, std::mem::take(&mut self.arguments.values))?;
+        arguments.values = numbered.arrange(&names, std::mem::take(&mut arguments.values))?;
         Ok(Some(numbered))
     }
 
-    fn start_known(&mut self, known: Arc<Known>) -> Started<'_> {
-        let (prepared, values) = (&self.current.insert(known).prepared, &mut self.arguments.values);
+    fn start_known<'s>(&'s mut self, known: Arc<Known>, values: &'s mut [Value]) -> Started<'s> {
+        let prepared = &self.current.insert(known).prepared;
         if let Err(error) =
             params::fit(values, &prepared.param_types, &prepared.parameters, || self.session.type_context())
         {
@@ -315,15 +340,14 @@ impl Inner {
         self.settle(fetched)
     }
 
-    /// Runs a statement with the line's arguments to its end, and leaves its result in `outcome`.
-    pub(super) async fn run(&mut self, watch: &Watch, source: Source<'_>) -> Result<()> {
-        // The caller's `FromRow` may have panicked over an earlier result.
-        self.forget_outcome();
-        let mut execution = self.start(watch, source).await?;
+    /// Runs a statement to its end, and leaves its result in `buffers`.
+    pub(super) async fn run(&mut self, watch: &Watch, source: Source<'_>, buffers: &mut Buffers) -> Result<()> {
+        self.session.recycle_rows(std::mem::take(&mut buffers.outcome.rows));
+        let mut execution = self.start(watch, source, &mut buffers.arguments).await?;
         if execution.is_over() {
-            return self.take_outcome(&mut execution);
+            return self.take_outcome(&mut execution, &mut buffers.outcome);
         }
-        watch.run(Pin::new(&mut self.fetch_all(execution))).await
+        watch.run(Pin::new(&mut self.fetch_all(execution, &mut buffers.outcome))).await
     }
 
     /// Runs a statement without parameters and rows, such as COMMIT.
@@ -336,36 +360,31 @@ impl Inner {
     }
 
     /// Takes the result of an execution that is over.
-    fn take_outcome(&mut self, execution: &mut Execution) -> Result<()> {
-        self.describe_outcome(execution);
+    fn take_outcome(&self, execution: &mut Execution, outcome: &mut Outcome) -> Result<()> {
+        self.describe_outcome(execution, outcome);
         if execution.columns().is_some() {
-            self.outcome.rows = self.session.fetch_ready(execution, 0)?.rows;
+            outcome.rows = self.session.fetch_ready(execution, 0)?.rows;
         }
         Ok(())
     }
 
     #[crate::boxed]
-    async fn fetch_all(&mut self, mut execution: Execution) -> Result<()> {
-        self.outcome.columns = execution.columns().cloned();
+    async fn fetch_all(&mut self, mut execution: Execution, outcome: &mut Outcome) -> Result<()> {
+        outcome.columns = execution.columns().cloned();
         loop {
             let fetch = self.fetch(&mut execution, 0).await?;
-            self.outcome.push(fetch.rows, fetch.done);
+            outcome.push(fetch.rows, fetch.done);
             if fetch.done {
-                self.describe_outcome(&execution);
+                self.describe_outcome(&execution, outcome);
                 return Ok(());
             }
         }
     }
 
-    fn describe_outcome(&mut self, execution: &Execution) {
-        self.outcome.columns = execution.columns().cloned();
-        self.outcome.context = self.text_context(execution);
-        self.outcome.affected = execution.tag().affected();
-    }
-
-    /// Drops the result of the last statement, and leaves the room of its rows to the next.
-    pub(super) fn forget_outcome(&mut self) {
-        self.session.recycle_rows(self.outcome.clear());
+    fn describe_outcome(&self, execution: &Execution, outcome: &mut Outcome) {
+        outcome.columns = execution.columns().cloned();
+        outcome.context = self.text_context(execution);
+        outcome.affected = execution.tag().affected();
     }
 
     /// Runs a text with any number of statements, and discards their results.

@@ -37,11 +37,14 @@ impl Outcome {
         self.earlier.push(values);
     }
 
-    /// Drops the result, and returns the list of its last rows.
-    pub(super) fn clear(&mut self) -> Vec<Row> {
+    /// Drops the result. A lone row leaves its room, which the next call hands to the session.
+    pub(super) fn clear(&mut self) {
         (self.columns, self.context) = (None, None);
         self.earlier.clear();
-        std::mem::take(&mut self.rows)
+        match &mut self.rows[..] {
+            [only] => only.clear(),
+            _ => self.rows = Vec::new(),
+        }
     }
 
     fn width(&self) -> usize {

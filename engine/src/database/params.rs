@@ -44,12 +44,6 @@ pub(super) struct Arguments {
 }
 
 impl Arguments {
-    pub(super) fn set(&mut self, params: impl Params) {
-        self.names = params.param_names();
-        self.values.clear();
-        params.append_values(&mut self.values);
-    }
-
     /// Drops the values, and keeps room for a few.
     pub(super) fn clear(&mut self) {
         self.names = None;

@@ -16,6 +16,7 @@ use super::depend::uses_of_sql;
 use super::{CatalogView, ColumnId, Dependency, ForeignKey, Index, Object, Reference, Stored, Table, TableId, Tie};
 use crate::parser::PartitionStrategy;
 use quorate_function::partition::{hash_of_key, hash_of_spellings};
+use quorate_sort::IndirectSort;
 use quorate_types::collation::{HAS_LOCALES, KEY_VERSION, Rules};
 use quorate_types::error::Result;
 use quorate_types::{Collation, Type, Value, row};
@@ -41,9 +42,22 @@ pub struct Partitioning {
 }
 tagged! { struct Partitioning { 1 strategy, 2 keys, 3 partitions, 4 is_exact } without listed }
 
-/// The values of all lists in order, each with the index of its partition. They are sorted on first use.
+/// The bounds in order, each with the index of its partition. They are sorted on first use.
 #[derive(Clone, Debug, Default)]
-struct Listed(OnceLock<Vec<(Vec<u8>, usize)>>);
+struct Listed {
+    /// The values of all lists.
+    values: OnceLock<Vec<(Vec<u8>, usize)>>,
+    /// For lists or ranges of one integer, which is then routed without being encoded.
+    integers: OnceLock<Option<Vec<Interval>>>,
+}
+
+/// The integers from `first` to `last`, which belong to the partition at `place`.
+#[derive(Clone, Debug)]
+struct Interval {
+    first: i64,
+    last: i64,
+    place: usize,
+}
 
 impl PartialEq for Listed {
     fn eq(&self, _: &Listed) -> bool {
@@ -258,8 +272,15 @@ impl Partitioning {
     pub fn route(&self, key: &[Value]) -> Option<usize> {
         let bounded = &self.partitions[..self.partitions.len() - usize::from(self.default_partition().is_some())];
         let found = match self.strategy {
+            _ if let [only] = key
+                && let Some(number) = only.as_i64()
+                && let Some(intervals) = self.listed.integers.get_or_init(|| self.sorted_intervals()) =>
+            {
+                let at = intervals.partition_point(|interval| interval.last < number);
+                intervals.get(at).filter(|interval| interval.first <= number).map(|interval| interval.place)
+            }
             PartitionStrategy::List => {
-                let (listed, wanted) = (self.listed.0.get_or_init(|| self.sorted_lists()), self.encoded(key));
+                let (listed, wanted) = (self.listed.values.get_or_init(|| self.sorted_lists()), self.encoded(key));
                 listed.binary_search_by(|(value, _)| value.cmp(&wanted)).ok().map(|at| listed[at].1)
             }
             PartitionStrategy::Range if key.iter().any(Value::is_null) => None,
@@ -309,6 +330,33 @@ impl Partitioning {
         }
         listed.sort_unstable();
         listed
+    }
+
+    /// `None` unless all bounds are lists or ranges of one integer.
+    fn sorted_intervals(&self) -> Option<Vec<Interval>> {
+        let [PartitionKey { ty: ty @ (Type::Int2 | Type::Int4 | Type::Int8), .. }] = &self.keys[..] else {
+            return None;
+        };
+        let number = |datum: &Datum| datum.value(ty).ok().map(|value| value?.as_i64());
+        let mut intervals = Vec::new();
+        for (place, partition) in self.partitions.iter().enumerate() {
+            match &partition.bound {
+                PartitionBound::List(values) => {
+                    for value in values {
+                        intervals.extend(number(value)?.map(|only| Interval { first: only, last: only, place }));
+                    }
+                }
+                PartitionBound::Range(from, to) => {
+                    let first = number(from.first()?)?.unwrap_or(i64::MIN);
+                    let last = number(to.first()?)?.map_or(Some(i64::MAX), |end| end.checked_sub(1))?;
+                    intervals.push(Interval { first, last, place });
+                }
+                PartitionBound::Default => {}
+                PartitionBound::Hash { .. } => return None,
+            }
+        }
+        intervals.indirect_sort_by_key(|interval| interval.first);
+        Some(intervals)
     }
 
     /// The columns that its key reads.
@@ -492,4 +540,48 @@ pub(super) fn uses(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
     let named = named.filter_map(|(id, name)| Some((id, catalog.inherited_constraint(table, name)?)));
     edges.extend(indexes.chain(named).map(|(own, above)| Object::whole(own).uses(Object::whole(above), Tie::Auto)));
     edges
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn partitioning(strategy: PartitionStrategy) -> Partitioning {
+        Partitioning::new(
+            strategy,
+            vec![PartitionKey { column: ColumnId(1), expression: None, ty: Type::Int8, order: None }],
+        )
+    }
+
+    fn add(partitioning: &mut Partitioning, table: u32, bound: PartitionBound) {
+        partitioning.add(Arc::new(Partition { table: TableId(table), bound }));
+    }
+
+    fn table_of(partitioning: &Partitioning, key: Value) -> u32 {
+        partitioning.table_for(&[key]).map_or(0, |table| table.0)
+    }
+
+    #[test]
+    fn integers_find_their_lists() {
+        let mut lists = partitioning(PartitionStrategy::List);
+        for (table, values) in [(1, [Value::Int8(7), Value::Int8(-3)]), (2, [Value::Null, Value::Int8(5)])] {
+            let bound = PartitionBound::List(values.iter().map(|value| Datum::new(value, &lists, 0)).collect());
+            add(&mut lists, table, bound);
+        }
+        assert_eq!([-4, -3, 0, 5, 6, 7, 8].map(|key| table_of(&lists, Value::Int4(key))), [0, 1, 0, 2, 0, 1, 0]);
+        add(&mut lists, 3, PartitionBound::Default);
+        assert_eq!([Value::Null, Value::Int2(7), Value::Int8(6)].map(|key| table_of(&lists, key)), [2, 1, 3]);
+    }
+
+    #[test]
+    fn integers_find_their_ranges() {
+        let mut ranges = partitioning(PartitionStrategy::Range);
+        let [zero, ten, twenty] = [0, 10, 20].map(|number| Datum::new(&Value::Int8(number), &ranges, 0));
+        let (least, greatest) = (Datum::extreme(false), Datum::extreme(true));
+        for (table, from, to) in [(3, twenty, greatest), (1, least, zero.clone()), (2, zero, ten)] {
+            add(&mut ranges, table, PartitionBound::Range(vec![from], vec![to]));
+        }
+        let keys = [i64::MIN, -1, 0, 9, 10, 19, 20, i64::MAX];
+        assert_eq!(keys.map(|key| table_of(&ranges, Value::Int8(key))), [1, 1, 2, 2, 0, 0, 3, 3]);
+    }
 }

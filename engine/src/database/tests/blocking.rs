@@ -1,7 +1,9 @@
 //! The API without `async`.
 
-use crate::blocking::Database;
-use crate::{ErrorKind, Result, SqlState};
+use crate::blocking::{Database, Session};
+use crate::session::ColumnDesc;
+use crate::{ColumnMap, ErrorKind, FromRow, IntoValue, Result, Row, SqlState, Value};
+use std::cell::RefCell;
 
 const ADD: &str = "UPDATE t SET n = n + 1";
 
@@ -33,6 +35,54 @@ fn a_program_needs_no_runtime() {
     again.session().unwrap().copy_out("COPY t TO STDOUT", &mut out).unwrap();
     assert_eq!(out, b"1\t2\n2\t12\n");
     again.close().unwrap();
+}
+
+thread_local! {
+    static SESSION: RefCell<Option<Session>> = const { RefCell::new(None) };
+}
+
+fn with_session<T>(call: impl FnOnce(&Session) -> T) -> T {
+    SESSION.with_borrow(|session| call(session.as_ref().unwrap()))
+}
+
+/// A number that the thread's session doubles in each conversion.
+struct Doubled(i64);
+
+fn doubled(number: i64) -> i64 {
+    assert!(number >= 0, "a conversion may panic");
+    with_session(|session| session.query_one("SELECT 2 * $1::bigint", (number,))).unwrap()
+}
+
+impl IntoValue for Doubled {
+    fn into_value(self) -> Value {
+        doubled(self.0).into_value()
+    }
+}
+
+impl FromRow for Doubled {
+    fn resolve(columns: &[ColumnDesc]) -> Result<ColumnMap> {
+        ColumnMap::by_position(columns, 1)
+    }
+
+    fn from_row(row: Row, map: &ColumnMap) -> Result<Doubled> {
+        row.get(map.position(0)).map(doubled).map(Doubled)
+    }
+}
+
+#[test]
+fn conversions_may_call_their_session_or_panic() {
+    let db = Database::in_memory().unwrap();
+    SESSION.set(Some(db.session().unwrap()));
+    let run = |number: i64, addend: i64| {
+        let sql = "SELECT $1::bigint + $2::bigint";
+        with_session(|session| session.query_one::<Doubled>(sql, (addend, Doubled(number)))).unwrap().0
+    };
+    assert_eq!(run(1, 3), 10);
+    assert!(std::panic::catch_unwind(|| run(-1, 3)).is_err());
+    assert!(std::panic::catch_unwind(|| run(1, -3)).is_err());
+    assert_eq!(run(2, 3), 14);
+    SESSION.set(None);
+    db.close().unwrap();
 }
 
 #[tokio::test]

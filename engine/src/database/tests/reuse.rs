@@ -58,6 +58,29 @@ async fn a_revocation_reaches_a_block_that_keeps_its_catalog() {
 }
 
 #[tokio::test]
+async fn a_stamp_serves_all_partitions_until_a_revocation() {
+    let db = Database::in_memory().await.unwrap();
+    let schema = "
+        CREATE TABLE account (id int PRIMARY KEY, owner text) PARTITION BY LIST (id);
+        CREATE TABLE first_account PARTITION OF account FOR VALUES IN (1);
+        CREATE TABLE second_account PARTITION OF account FOR VALUES IN (2);
+        INSERT INTO account VALUES (1, 'Ann'), (2, 'Bob');
+        CREATE ROLE clerk;
+        GRANT SELECT ON account TO clerk";
+    db.batch(schema).await.unwrap();
+    let session = db.session().await.unwrap();
+    session.batch("SET ROLE clerk").await.unwrap();
+    for (id, expected) in [(1, Some("Ann")), (2, Some("Bob")), (3, None), (1, Some("Ann"))] {
+        assert_eq!(session.query_opt::<String>(OWNER, (id,)).await.unwrap().as_deref(), expected);
+    }
+    db.batch("REVOKE SELECT ON account FROM clerk").await.unwrap();
+    for id in 1..=3 {
+        assert!(session.execute(OWNER, (id,)).await.unwrap_err().is(SqlState::INSUFFICIENT_PRIVILEGE));
+    }
+    db.close().await.unwrap();
+}
+
+#[tokio::test]
 async fn a_statement_follows_the_names_of_the_session_that_runs_it() {
     let db = accounts().await;
     let other = "CREATE SCHEMA other; CREATE TABLE other.account (id int PRIMARY KEY, owner bigint)";
@@ -160,6 +183,22 @@ async fn results_of_many_batches_are_read_whole_as_any_type() {
         rows.iter().map(|row| row.0).sum::<i64>()
     });
     assert_eq!(sum.await.unwrap(), 12_502_500);
+    db.close().await.unwrap();
+}
+
+#[tokio::test]
+async fn calls_with_borrowed_statements_and_parameters_can_be_spawned() {
+    let db = accounts().await;
+    let (shared, statement) = (db.clone(), db.prepare(OWNER).await.unwrap());
+    let task = tokio::spawn(async move {
+        let (sql, ids) = (String::from("SELECT id FROM account WHERE owner = $1"), [2]);
+        let owner: String = shared.query_one(&statement, &ids[..]).await?;
+        let tx = shared.begin().await?;
+        tx.execute(&sql, [owner.as_str()]).await?;
+        let id = tx.query::<i64>(sql.as_str(), (&owner,)).await?.next().await?;
+        tx.commit().await.map(|()| id)
+    });
+    assert_eq!(task.await.unwrap().unwrap(), Some(2));
     db.close().await.unwrap();
 }
 

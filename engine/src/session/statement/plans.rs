@@ -52,10 +52,10 @@ impl<'v> Values<'v> {
 }
 
 impl Planned {
-    /// Whether it runs as it is, whatever the parameters are.
+    /// Whether values choose at most its partitions. Those need no rights of their own.
     fn serves_all_values(&self) -> bool {
         let plan = &self.program.plan;
-        !plan.wants_values && !plan.choices.has_classes() && self.narrowing.is_none()
+        !plan.wants_values && !plan.choices.has_classes()
     }
 }
 
@@ -67,8 +67,11 @@ impl Session {
         }
         let (stamp, statistics) = (self.stamp()?, &*self.gateway.statistics);
         match self.stamped.get(prepared, stamp).filter(|known| known.program.plan.choices.are_current(statistics)) {
-            Some(known) if known.serves_all_values() => Ok(known),
-            Some(known) => self.permitted(self.plan_for_values(prepared, &known, values)?),
+            Some(known) if !known.serves_all_values() => {
+                self.permitted(self.plan_for_values(prepared, &known, values)?)
+            }
+            Some(known) if known.narrowing.is_some() => self.narrowed(&known, values),
+            Some(known) => Ok(known),
             None => {
                 let general = self.plan_of(prepared)?;
                 let planned = self.permitted(self.plan_for_values(prepared, &general, values)?)?;

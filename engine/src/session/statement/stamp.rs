@@ -6,7 +6,8 @@
 //! Conditions are compared by address. The weak references keep an address from being used again, and make `Arc::make_mut` move a
 //! value that it changes. So uncommitted DDL needs no version, and nothing has to invalidate a stamp.
 //!
-//! Invariant: a plan has a stamp only if it was chosen under those conditions; if it serves all values, it was permitted too.
+//! Invariant: a plan has a stamp only if it was chosen under those conditions; if it serves all values, it or its copy for a
+//! partition was permitted too.
 
 use super::prepared::{Planned, Prepared};
 use crate::error::Error;
