@@ -257,11 +257,11 @@ impl Inner {
     /// The values help where the text alone leaves types open.
     async fn analyse(&mut self, sql: &str, values: &[Value]) -> Result<Known> {
         if let Some(prepared) = self.session.prepare_untyped(sql).await? {
-            return Ok(Known { prepared, hints: Vec::new() });
+            return Ok(Known { prepared, hints: Vec::new(), path: self.session.path.clone() });
         }
         let hints: Vec<_> = values.iter().map(type_hint).collect();
         let prepared = self.session.prepare(sql, &hints).await?;
-        Ok(Known { prepared, hints })
+        Ok(Known { prepared, hints, path: self.session.path.clone() })
     }
 
     /// Starts a statement.

@@ -9,6 +9,7 @@ use crate::session::{Prepared, Session};
 use crate::sql::types::{Type, Value};
 use ahash::RandomState;
 use lru::LruCache;
+use quorate_planner::catalog::SearchPath;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
@@ -22,11 +23,14 @@ pub(super) struct Known {
     pub(super) prepared: Arc<Prepared>,
     /// The types of the values that it was prepared for, if its text leaves them open.
     pub(super) hints: Vec<Option<Type>>,
+    /// Under another path, the text may have other types.
+    pub(super) path: Arc<SearchPath>,
 }
 
 impl Known {
     fn serves(&self, values: &[Value], session: &Session) -> bool {
         self.hints.iter().zip(values).all(|(hint, value)| value.is_null() || *hint == type_hint(value))
+            && self.path == session.path
             && session.is_current(&self.prepared)
     }
 }
