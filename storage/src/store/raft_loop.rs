@@ -38,7 +38,7 @@ pub struct RaftLoop {
     store: Store,
     inbox: Inbox,
     tasks: ApplySender,
-    sink: Box<dyn EffectSink + Send>,
+    sink: Box<dyn EffectSink>,
     clock: Box<dyn Fn() -> Instant + Send>,
     /// The duration of the last pass that synced the log.
     fsync: Duration,
@@ -66,7 +66,7 @@ impl RaftLoop {
         store: Store,
         inbox: Inbox,
         tasks: ApplySender,
-        sink: impl EffectSink + Send + 'static,
+        sink: impl EffectSink + 'static,
         clock: impl Fn() -> Instant + Send + 'static,
     ) -> RaftLoop {
         RaftLoop { store, inbox, tasks, sink: Box::new(sink), clock: Box::new(clock), fsync: Duration::ZERO }
