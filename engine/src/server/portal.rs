@@ -28,7 +28,7 @@ pub(super) struct Statement {
     pub(super) params_need_context: bool,
     /// Whether writing its rows depends on the session.
     pub(super) rows_need_context: bool,
-    /// Its last RowDescription, for drivers that ask before each Execute. The mutex is never contended.
+    /// The last encoded RowDescription, kept because drivers ask for it before each Execute. The mutex is never contended.
     pub(super) description: Mutex<Option<Description>>,
 }
 

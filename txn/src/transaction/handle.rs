@@ -72,7 +72,7 @@ pub struct Transaction {
     pub(super) attempt: Attempt,
     /// The first attempt, which its commit token names.
     pub(super) first: Attempt,
-    /// Its place among the gateway's open transactions.
+    /// The entry of this transaction in the gateway's list of open ones.
     pub(super) listed: Listed,
     pub(super) start: StartId,
     pub(super) read_id: TxnId,

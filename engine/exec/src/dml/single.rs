@@ -27,7 +27,7 @@ const KEPT_BYTES: usize = 16 << 10;
 pub struct Pairs {
     /// The row in the primary index.
     row: Pair,
-    /// Its old and new entry in a secondary one.
+    /// The old and the new entry of the row in a secondary index.
     entries: [Pair; 2],
 }
 
