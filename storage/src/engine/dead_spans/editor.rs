@@ -18,6 +18,9 @@ use std::sync::atomic::Ordering;
 
 /// The entries by which a span grows in each direction from one seed. It bounds the pause of the writer.
 const MAX_GROWTH: u64 = 4096;
+/// This cut of a batch reaches on to the next entry, so that a load into a gap does not cut once for each row. So does each one
+/// with twice the number of the last: rows that replace tombstones gain nothing by the seek.
+const FIRST_WIDE_CUT: usize = 4;
 /// The least ticks of the clock between two reviews.
 const REVIEW_TICKS: u64 = 4096;
 /// The spans that one review counts again.
@@ -50,6 +53,8 @@ pub(in crate::engine) struct Editor<'a> {
     upkeep: MutexGuard<'a, Upkeep>,
     /// The spans that were cut, with the entries that they had.
     cut: Vec<(Span, u64)>,
+    /// The number of puts that have met a span.
+    cuts: usize,
     seeds: Vec<Vec<u8>>,
 }
 
@@ -92,7 +97,7 @@ impl<'a> Editor<'a> {
     }
 
     fn holding(host: &'a dyn Host, upkeep: MutexGuard<'a, Upkeep>) -> Editor<'a> {
-        Editor { host, spans: host.dead_spans(), upkeep, cut: Vec::new(), seeds: Vec::new() }
+        Editor { host, spans: host.dead_spans(), upkeep, cut: Vec::new(), cuts: 0, seeds: Vec::new() }
     }
 
     /// Announces the writes of a batch, before it is visible.
@@ -113,13 +118,24 @@ impl<'a> Editor<'a> {
             if value.is_none() || planted("dead-span-uncut") {
                 return;
             }
-            self.before_load(&Span::point(key));
+            self.cuts += 1;
+            let is_wide = self.cuts >= FIRST_WIDE_CUT && self.cuts.is_power_of_two();
+            let gap = is_wide.then(|| self.gap_from(key)).flatten();
+            self.before_load(&gap.unwrap_or_else(|| Span::point(key)));
             invariant!(self.spans.map.read().covering(key).is_none(), "a dead span hides a new value");
         }
         let is_deletion = deletion_id(value).is_some();
         if is_deletion && (self.upkeep.samples(self.spans.min_entries) || self.spans.map.read().borders(key)) {
             self.seed(key.to_vec());
         }
+    }
+
+    /// The keys from a covered one up to the next entry, or to the end of its span. No scan gains by skipping them.
+    fn gap_from(&self, key: &[u8]) -> Option<Span> {
+        let end = self.spans.map.read().covering(key)?.1.end.clone();
+        let rest = Some(Span { start: Span::point(key).end, end }).filter(|rest| rest.start < rest.end)?;
+        let next = self.host.entries(&rest, false).next().transpose().ok()?;
+        Some(Span::new(key, next.map_or(rest.end, |(next, _)| next.to_vec())))
     }
 
     /// Announces that any key of `keys` may get a value.

@@ -1,6 +1,6 @@
 //! Dead spans in both engines: scans stay exact, and their steps do not grow with the deleted keys.
 
-use super::{Host, Skipper, deletion_id};
+use super::{Editor, Host, Skipper, deletion_id};
 use crate::engine::{Engine, EngineSettings, LsmEngine, MemoryEngine, Op};
 use crate::mutation::assert_noticed;
 use crate::{Keyspace, Span};
@@ -148,6 +148,19 @@ fn appends_before_a_span_cut_it_once() {
     assert!(covers(2));
     engine.write(vec![row(1)]).unwrap();
     assert_eq!([2, 100].map(covers), [false, true]);
+}
+
+#[test]
+fn a_load_into_a_gap_cuts_a_few_times_and_leaves_the_tombstones_covered() {
+    let engine = MemoryEngine::new();
+    engine.write((0..100).chain(5_000..5_100).map(|key| tombstone(key, 2)).collect()).unwrap();
+    let load = || Vec::from_iter((1_000..2_000).map(row));
+    let mut editor = Editor::new(&engine);
+    editor.before_ops(&load());
+    assert!(engine.dead_spans().map.read().count() < 8);
+    editor.finish();
+    engine.write(load()).unwrap();
+    assert_eq!(steps(&engine, 3), 1_002);
 }
 
 #[test]
