@@ -208,13 +208,10 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// Lets the threads in [`Engine::serve`] return soon.
     fn end_service(&self) {}
 
-    /// Keeps the newest writes in memory after their flush, until the result is dropped. It keeps no file open.
-    fn keep_memtable(&self) -> Option<Box<dyn Send>> {
+    /// Keeps the newest writes and the cached values in memory, until the result is dropped. It keeps no file open.
+    fn keep_memory(&self) -> Option<Box<dyn Send>> {
         None
     }
-
-    /// Frees the cached values now, rather than when the engine is dropped.
-    fn empty_cache(&self) {}
 
     /// Weighted keys of `span`, in no particular order. Overwritten values may count until they are compacted, and a damaged
     /// table may be left out.

@@ -102,22 +102,17 @@ impl Running {
             transport.close().await;
         }
         drop(self.network_lives.lock().take());
-        // The last memtable takes a third as long to free as to flush, so the caller does not wait for that.
-        let memtable = self.engine.keep_memtable();
+        // The memtable and the cache take almost as long to free as the last flush, so the caller does not wait for that.
+        let memory = self.engine.keep_memory();
         self.store.send(Event::Shutdown);
         let threads = std::mem::take(&mut *self.threads.lock());
-        let engine = self.engine.clone();
-        let joined = runtime.blocking(move || {
-            // Freeing a full cache takes half as long as the last flush, which runs meanwhile.
-            engine.empty_cache();
-            threads.into_iter().all(|thread| thread.join().is_ok())
-        });
+        let joined = runtime.blocking(move || threads.into_iter().all(|thread| thread.join().is_ok()));
         if joined.await != Some(true) {
             tracing::error!("a storage thread panicked");
         }
-        if let Some(memtable) = memtable {
+        if let Some(memory) = memory {
             let later = runtime.clone();
-            runtime.try_spawn(async move { later.blocking(move || drop(memtable)).await.unwrap_or_default() });
+            runtime.try_spawn(async move { later.blocking(move || drop(memory)).await.unwrap_or_default() });
         }
         tracker.close();
         tracker.wait().await;

@@ -51,7 +51,14 @@ impl KeyBounds for Stamped {
 /// The blocks of one keyspace. The lock is held for one search, which may have to make the heads of its blocks first.
 /// A memtable without blocks has no lock to take.
 #[derive(Default)]
-pub(super) struct Blocks(OnceLock<RwLock<[Arc<Disjoint<Stamped>>; ROWS]>>);
+pub(super) struct Blocks(OnceLock<RwLock<Rows>>);
+
+type Rows = [Arc<Disjoint<Stamped>>; ROWS];
+
+/// The rows that have blocks: an empty one has room for any, so they come first.
+fn used(rows: &Rows) -> impl Iterator<Item = &Arc<Disjoint<Stamped>>> {
+    rows.iter().take_while(|row| !row.is_empty())
+}
 
 impl Blocks {
     /// Keeps a block; `false` if no row has room for it.
@@ -63,10 +70,15 @@ impl Blocks {
         true
     }
 
+    /// Whether a block overlaps `span`.
+    pub(super) fn overlap(&self, span: &Span) -> bool {
+        self.0.get().is_some_and(|rows| used(&rows.read()).any(|row| !row.overlapping(span).is_empty()))
+    }
+
     /// The newest value of `key` as of `batch`.
     pub(super) fn get(&self, key: &[u8], batch: u64) -> Option<Written> {
         let rows = self.0.get()?.read();
-        let around = rows.iter().filter_map(|row| row.around(key)).filter(|stamped| stamped.batch <= batch);
+        let around = used(&rows).filter_map(|row| row.around(key)).filter(|stamped| stamped.batch <= batch);
         let found = around.filter_map(|stamped| Some((stamped, stamped.find(key)?)));
         let (stamped, place) = found.max_by_key(|(stamped, _)| stamped.batch)?;
         Some(Written {
@@ -91,7 +103,7 @@ impl Blocks {
                 })
             })))
         };
-        rows.read().iter().filter_map(source).collect()
+        used(&rows.read()).filter_map(source).collect()
     }
 
     /// The pairs of `span` as of `batch`, ascending in each row.

@@ -13,27 +13,30 @@ use super::table::Series;
 use super::version::Version;
 use super::{LsmEngine, NewTable, Table};
 use crate::engine::dead_spans::{Editor, LoadSeeds};
-use crate::engine::{Batches, Op};
+use crate::engine::{Batches, Duty, MAX_KEY_BYTES, Op};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use lsm_tree::{InternalValue, ValueType};
-use parking_lot::MutexGuard;
+use parking_lot::{Mutex, MutexGuard};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 impl LsmEngine {
     /// Writes the sealed memtable out; `false` if there is none.
     pub(super) fn flush(&self) -> Result<bool, Error> {
-        self.flush_sealed(&self.flushing.lock())
+        self.flush_sealed(&self.flushing.lock(), false)
     }
 
-    pub(super) fn flush_sealed(&self, _flushing: &MutexGuard<'_, ()>) -> Result<bool, Error> {
+    /// Like [`LsmEngine::flush`]. One that a close waits for `may_divide` a large memtable between two threads. Others do not, since
+    /// the halves may be too small for the last level.
+    pub(super) fn flush_sealed(&self, _flushing: &MutexGuard<'_, ()>, may_divide: bool) -> Result<bool, Error> {
         self.check_alive()?;
         let layers = self.layers();
         let Some(memtable) = layers.sealed.clone() else { return Ok(false) };
         // Remove unused files first: leftovers of an earlier start may be filling the disk.
         self.tables.remove_unused().map_err(|error| self.fail(error))?;
-        let new = self.write_out(&memtable, &layers.tables).map_err(|error| self.fail(error))?;
+        let is_divided = may_divide && memtable.written() >= 4 * self.sizes.small && self.pace.has(Duty::Flush);
+        let new = self.write_out(&memtable, &layers.tables, is_divided).map_err(|error| self.fail(error))?;
         let (edit, tables) = adding(new, memtable.newest());
         self.install(&[], edit, tables, |layers| {
             layers.sealed = None;
@@ -43,33 +46,63 @@ impl LsmEngine {
         Ok(true)
     }
 
-    fn write_out(&self, memtable: &Arc<Memtable>, below: &Version) -> Result<Vec<NewTable>, Error> {
-        let mut new = Vec::new();
-        let mut step = 0;
-        for keyspace in Keyspace::ALL {
-            let mut series = Series::new(&self.tables, keyspace, memtable.newest());
-            // A load gets tables of its own, which overlap no others and so are never merged.
-            let load = memtable.extent_of_blocks(keyspace, self.sizes.small);
-            let mut fences = load.into_iter().flat_map(|span| [span.start, span.end]).peekable();
-            for entry in memtable.entries(keyspace) {
-                let (key, Written { batch, value }) = entry?;
-                step += (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64;
-                if step >= self.sizes.step {
-                    self.pace.wrote_out(std::mem::take(&mut step));
-                }
-                while fences.next_if(|fence| **fence <= *key).is_some() {
-                    series.cut()?;
-                }
-                match value {
-                    Some(value) => series.add(InternalValue::from_components(key, value, batch, ValueType::Value))?,
-                    // Drop a deletion if no older table holds a value for it to hide.
-                    None if below.lacks(keyspace, &key) => {}
-                    None => series.add(InternalValue::new_tombstone(key, batch))?,
-                }
-            }
-            new.extend(series.finish()?);
+    fn write_out(&self, memtable: &Arc<Memtable>, below: &Version, is_divided: bool) -> Result<Vec<NewTable>, Error> {
+        let all = Span::new([], vec![u8::MAX; MAX_KEY_BYTES + 1]);
+        let mut parts = Vec::from_iter(Keyspace::ALL.map(|keyspace| (keyspace, all.clone())));
+        if is_divided && let Some(median) = memtable.samples.median(Keyspace::Data).filter(|key| !key.is_empty()) {
+            parts.retain(|(keyspace, _)| *keyspace != Keyspace::Data);
+            let halves = [Span::new(all.start, &*median), Span::new(&*median, all.end)];
+            parts.splice(..0, halves.map(|half| (Keyspace::Data, half)));
         }
-        Ok(new)
+        let parts = Mutex::new(parts.into_iter());
+        let work = || -> Result<Vec<NewTable>, Error> {
+            let mut new = Vec::new();
+            for (keyspace, span) in std::iter::from_fn(|| parts.lock().next()) {
+                new.extend(self.write_part(memtable, below, keyspace, &span)?);
+            }
+            Ok(new)
+        };
+        std::thread::scope(|scope| {
+            // If the system has no thread to spare, this one writes all parts.
+            let helper = is_divided.then(|| std::thread::Builder::new().spawn_scoped(scope, work).ok()).flatten();
+            let mut new = work()?;
+            if let Some(helper) = helper {
+                new.extend(helper.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?);
+            }
+            Ok(new)
+        })
+    }
+
+    fn write_part(
+        &self,
+        memtable: &Arc<Memtable>,
+        below: &Version,
+        keyspace: Keyspace,
+        span: &Span,
+    ) -> Result<Vec<NewTable>, Error> {
+        let mut series = Series::new(&self.tables, keyspace, memtable.newest());
+        // A load gets tables of its own, which overlap no others and so are never merged.
+        let load = memtable.extent_of_blocks(keyspace, self.sizes.small);
+        let mut fences = load.into_iter().flat_map(|span| [span.start, span.end]).peekable();
+        let mut step = 0;
+        for entry in memtable.entries(keyspace, span) {
+            let (key, Written { batch, value }) = entry?;
+            step += (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64;
+            if step >= self.sizes.step {
+                self.pace.wrote_out(std::mem::take(&mut step));
+            }
+            while fences.next_if(|fence| **fence <= *key).is_some() {
+                series.cut()?;
+            }
+            match value {
+                Some(value) => series.add(InternalValue::from_components(key, value, batch, ValueType::Value))?,
+                // Drop a deletion if no older table holds a value for it to hide.
+                None if below.lacks(keyspace, &key) => {}
+                None => series.add(InternalValue::new_tombstone(key, batch))?,
+            }
+        }
+        self.pace.wrote_out(step);
+        series.finish()
     }
 
     /// Ingests ascending runs of writes, keyspace by keyspace, into spans that are empty.
@@ -77,7 +110,7 @@ impl LsmEngine {
         let mut seeds = LoadSeeds::default();
         let mut new = self.write_runs(batches, self.visible.load(Ordering::Acquire) + 1, &mut seeds)?;
         // A deletion in a memtable would hide what is in a table.
-        let (batch, flushing) = self.flush_beside_writer()?;
+        let (batch, flushing) = self.flush_beside_writer(false)?;
         new.iter_mut().for_each(|new| new.record.newest = batch);
         let rows = || new.iter().map(|new| &new.record).filter(|record| record.keyspace == Keyspace::Data);
         let ends = rows().next().zip(rows().next_back());
@@ -141,7 +174,7 @@ impl LsmEngine {
             Ok(_) | Err(Error::DamagedTable(_)) => {}
             Err(error) => return Err(error),
         }
-        drop(self.flush_beside_writer()?);
+        drop(self.flush_beside_writer(false)?);
         let edit = Edit { discarded: vec![(keyspace, span.clone())], ..Edit::default() };
         self.install(&[], edit, Vec::new(), |_| {})?;
         self.pace.discarded();

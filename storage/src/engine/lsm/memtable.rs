@@ -18,7 +18,6 @@ use super::cursor::BlockPart;
 use super::sample::WriteSamples;
 use super::scan::{self, Written};
 use super::table;
-use crate::engine::MAX_KEY_BYTES;
 use crate::sorted::{Block, Merge, Source};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
@@ -249,6 +248,10 @@ impl Memtable {
         }
     }
 
+    pub(super) fn has_block_in(&self, keyspace: Keyspace, span: &Span) -> bool {
+        self.blocks[keyspace as usize].overlap(span)
+    }
+
     /// The span of a bulk load of at least `least` bytes, if there is one.
     pub(super) fn extent_of_blocks(&self, keyspace: Keyspace, least: u64) -> Option<Span> {
         self.blocks[keyspace as usize].extent(least)
@@ -281,10 +284,9 @@ impl Memtable {
         !matches!(self.get(keyspace, key, table::hash(key), self.newest()), Found::Nothing)
     }
 
-    /// The newest version of every key; for a memtable that is not written any more.
-    pub(super) fn entries(self: &Arc<Self>, keyspace: Keyspace) -> Merge<'static, Written> {
-        let all = Span::new([], vec![u8::MAX; MAX_KEY_BYTES + 1]);
-        scan::newest(self.sources(keyspace, &all, false, self.newest()).collect(), false)
+    /// The newest version of every key of `span`, which is not empty; for a memtable that is not written any more.
+    pub(super) fn entries(self: &Arc<Self>, keyspace: Keyspace, span: &Span) -> Merge<'static, Written> {
+        scan::newest(self.sources(keyspace, span, false, self.newest()).collect(), false)
     }
 
     /// The entries of `span`, which is not empty, as of a batch that a view holds open.

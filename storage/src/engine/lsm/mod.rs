@@ -119,6 +119,8 @@ struct Sizes {
     level: u64,
     /// The number of keys (not bytes) from which a span is discarded by an edit rather than key by key.
     many_keys: usize,
+    /// The number of keys (not bytes) from which the ascending puts of a batch are kept as a block.
+    block_keys: usize,
     /// The number of entries (not bytes) in the shortest dead span.
     dead_entries: u64,
 }
@@ -133,6 +135,7 @@ impl Sizes {
             small: 4 << 20,
             level: 32 << 20,
             many_keys: 4096,
+            block_keys: 512,
             dead_entries: 16,
         }
     }
@@ -150,7 +153,7 @@ pub struct LsmEngine {
     begun: CachePadded<AtomicU64>,
     views: Arc<OpenViews>,
     /// A cache of the newest values of the data keyspace.
-    recall: Recall,
+    recall: Arc<Recall>,
     dead_spans: DeadSpans,
     /// Held for one batch.
     writer: Mutex<Writer>,
@@ -228,7 +231,7 @@ impl LsmEngine {
             visible: CachePadded::new(AtomicU64::new(batch)),
             begun: CachePadded::new(AtomicU64::new(batch)),
             views: Arc::default(),
-            recall: Recall::new(cache_bytes / 2 - span_bytes),
+            recall: Arc::new(Recall::new(cache_bytes / 2 - span_bytes)),
             dead_spans: DeadSpans::new(sizes.dead_entries, span_bytes, dead_spans::load(path, batch)),
             writer: Mutex::default(),
             flushing: Mutex::default(),
@@ -449,7 +452,7 @@ impl Engine for LsmEngine {
     }
 
     fn persist(&self) -> Result<(), Error> {
-        self.flush_beside_writer().map(drop)
+        self.flush_beside_writer(true).map(drop)
     }
 
     fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
@@ -475,12 +478,8 @@ impl Engine for LsmEngine {
         self.pace.end();
     }
 
-    fn keep_memtable(&self) -> Option<Box<dyn Send>> {
-        Some(Box::new(self.layers().active.clone()))
-    }
-
-    fn empty_cache(&self) {
-        self.recall.clear();
+    fn keep_memory(&self) -> Option<Box<dyn Send>> {
+        Some(Box::new((self.layers().active.clone(), self.recall.clone())))
     }
 
     fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {

@@ -41,6 +41,17 @@ impl WriteSamples {
         self.0[keyspace as usize].lock().extend(keys.map(|key| (key, bytes / count as u64)));
     }
 
+    /// The key that divides the bytes of a keyspace in halves.
+    pub(super) fn median(&self, keyspace: Keyspace) -> Option<Bytes> {
+        let samples = self.0[keyspace as usize].lock();
+        let (half, mut below) = (samples.values().sum::<u64>() / 2, 0);
+        let mut upper = samples.iter().skip_while(|(_, bytes)| {
+            below += **bytes;
+            below <= half
+        });
+        upper.next().map(|(key, _)| key.clone())
+    }
+
     fn within(&self, keyspace: Keyspace, span: &Span) -> Vec<Sample> {
         let bounds = (Bound::Included(span.start.as_slice()), Bound::Excluded(span.end.as_slice()));
         let samples = self.0[keyspace as usize].lock();

@@ -9,8 +9,8 @@
 use super::{Duty, LsmEngine, Memtable};
 use crate::engine::dead_spans::Editor;
 use crate::engine::{Op, check_keys, check_lengths};
-use crate::sorted::Block;
-use crate::{Error, Keyspace};
+use crate::sorted::{Block, BlockBuilder};
+use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use parking_lot::MutexGuard;
 use std::sync::Arc;
@@ -20,6 +20,8 @@ use std::sync::atomic::Ordering;
 pub(super) const DEEP: usize = 8;
 /// The bytes that a write takes in the log besides its key and value.
 const OVERHEAD: u64 = 32;
+/// The most bytes that are copied into a block. Rows so wide cost little in the skip list.
+const MOST_RUN_BYTES: usize = 8 << 20;
 
 /// The writer's state between batches.
 #[derive(Default)]
@@ -37,7 +39,7 @@ pub(super) struct Writer {
 }
 
 impl LsmEngine {
-    pub(super) fn write_batch(&self, blocks: &[(Keyspace, Block)], ops: Vec<Op>) -> Result<(), Error> {
+    pub(super) fn write_batch(&self, blocks: &[(Keyspace, Block)], mut ops: Vec<Op>) -> Result<(), Error> {
         check_keys(&ops)?;
         check_lengths(blocks.iter().flat_map(|(_, block)| block.keys().map(<[u8]>::len)))?;
         let mut writer = self.writer.lock();
@@ -47,8 +49,37 @@ impl LsmEngine {
         }
         let bytes = ops.iter().map(bytes_of).chain(blocks.iter().map(|(_, block)| block.bytes().len() as u64)).sum();
         self.make_room(&mut writer, bytes)?;
-        self.apply(&mut writer, blocks, ops, bytes);
+        if blocks.is_empty() && ops.len() >= self.sizes.block_keys {
+            let runs = [Keyspace::Data, Keyspace::History].map(|keyspace| self.take_run(keyspace, &mut ops));
+            self.apply(&mut writer, &Vec::from_iter(runs.into_iter().flatten()), ops, bytes);
+        } else {
+            self.apply(&mut writer, blocks, ops, bytes);
+        }
         Ok(())
+    }
+
+    /// Takes the writes of a keyspace out of `ops` as a block, if they are many ascending puts. They must overlap no other block:
+    /// rows that are rewritten again and again would make every lookup search more blocks.
+    fn take_run(&self, keyspace: Keyspace, ops: &mut Vec<Op>) -> Option<(Keyspace, Block)> {
+        let (mut pairs, mut bytes) = (Vec::<(&[u8], &[u8])>::new(), 0);
+        for op in ops.iter().filter(|op| keyspace_of(op) == keyspace) {
+            let Op::Put { key, value, .. } = op else { return None };
+            if pairs.last().is_some_and(|(last, _)| **last >= **key) {
+                return None;
+            }
+            pairs.push((key, value));
+            bytes += key.len() + value.len();
+        }
+        let span = Span::new(pairs.first()?.0, Span::point(pairs.last()?.0).end);
+        let is_too_large = bytes > MOST_RUN_BYTES;
+        if pairs.len() < self.sizes.block_keys || is_too_large || self.layers().active.has_block_in(keyspace, &span) {
+            return None;
+        }
+        let mut block = BlockBuilder::with_capacity(pairs.len(), bytes);
+        pairs.into_iter().for_each(|(key, value)| block.push(key, &[value]));
+        let block = block.finish()?;
+        ops.retain(|op| keyspace_of(op) != keyspace);
+        Some((keyspace, block))
     }
 
     fn apply(&self, writer: &mut Writer, blocks: &[(Keyspace, Block)], ops: Vec<Op>, bytes: u64) {
@@ -142,18 +173,18 @@ impl LsmEngine {
 
     /// Flushes all earlier writes into tables while other threads keep writing. Returns the number of an empty batch
     /// that separates all tables from all memtables for as long as the guard blocks further flushes.
-    pub(super) fn flush_beside_writer(&self) -> Result<(u64, MutexGuard<'_, ()>), Error> {
+    pub(super) fn flush_beside_writer(&self, may_divide: bool) -> Result<(u64, MutexGuard<'_, ()>), Error> {
         self.flush()?;
         let mut writer = self.writer.lock();
         let flushing = self.flushing.lock();
         // Rarely has work: only if another memtable was sealed since the first line.
-        self.flush_sealed(&flushing)?;
+        self.flush_sealed(&flushing, may_divide)?;
         if self.layers().active.newest() > 0 {
             self.seal(&mut writer);
         }
         let batch = self.empty_batch(&mut writer);
         drop(writer);
-        self.flush_sealed(&flushing)?;
+        self.flush_sealed(&flushing, may_divide)?;
         Ok((batch, flushing))
     }
 
@@ -183,6 +214,10 @@ impl LsmEngine {
         }
         Ok(())
     }
+}
+
+fn keyspace_of((Op::Put { keyspace, .. } | Op::Delete { keyspace, .. }): &Op) -> Keyspace {
+    *keyspace
 }
 
 fn bytes_of(op: &Op) -> u64 {

@@ -33,6 +33,7 @@ fn sizes(random: &mut u64) -> Sizes {
         level: size(100, 4000),
         many_keys: size(1, 30) as usize,
         dead_entries: size(1, 4),
+        block_keys: size(1, 5) as usize,
     }
 }
 

@@ -328,3 +328,29 @@ fn beyond_their_budget_filters_and_indexes_take_a_byte_for_twenty_keys() {
     engine.ingest(&mut std::iter::once(Ok((0..100_000).map(put).collect()))).unwrap();
     assert!((1_000..5_000).contains(&engine.tables.resident()), "{} bytes", engine.tables.resident());
 }
+
+#[test]
+fn a_flush_that_two_threads_share_keeps_every_key() {
+    let dir = tempfile::tempdir().unwrap();
+    let open = || LsmEngine::open(&dir.path().join("state"), &EngineSettings::default()).unwrap();
+    let (engine, keyspaces) = (open(), [Keyspace::Data, Keyspace::History]);
+    std::thread::scope(|scope| {
+        scope.spawn(|| engine.serve(Duty::Flush));
+        while !engine.pace.has(Duty::Flush) {
+            std::thread::yield_now();
+        }
+        for keyspace in keyspaces {
+            engine.write((0..5_000).rev().map(|key| put(keyspace, key, &[key as u8; 2_000])).collect()).unwrap();
+        }
+        let persisted = engine.persist();
+        engine.end_service();
+        persisted.unwrap();
+    });
+    assert_eq!(keyspaces.map(|keyspace| engine.layers().tables.levels(keyspace).concat().len()), [2, 1]);
+    drop(engine);
+    let engine = open();
+    for keyspace in keyspaces {
+        let pairs = engine.scan(keyspace, &all()).map(Result::unwrap).map(|(key, value)| (key.to_vec(), value[0]));
+        assert!(pairs.eq((0..5_000_u32).map(|key| (key.to_be_bytes().to_vec(), key as u8))));
+    }
+}
