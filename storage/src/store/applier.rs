@@ -394,7 +394,9 @@ impl Applier {
         } else {
             batch.ops.extend(positions);
         }
-        if !batch.ops.is_empty() || !batch.blocks.is_empty() {
+        if batch.has_local_writes && !planted("local-change-unannounced") {
+            self.views.changing_replica(|| self.engine.write_blocks(batch.blocks, batch.ops))?;
+        } else if !batch.ops.is_empty() || !batch.blocks.is_empty() {
             self.engine.write_blocks(batch.blocks, batch.ops)?;
         }
         if !applied.is_empty() {

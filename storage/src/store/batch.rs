@@ -17,6 +17,8 @@ pub(super) struct ApplyBatch {
     pub(super) blocks: Vec<(Keyspace, Block)>,
     /// Bytes of the values in `ops`.
     pub(super) bytes: usize,
+    /// Whether an entry writes to [`Keyspace::Local`].
+    pub(super) has_local_writes: bool,
     /// Hashes of the keys in `ops`.
     touched: HashSet<u64, RandomState>,
     hasher: RandomState,
@@ -36,6 +38,7 @@ impl Default for ApplyBatch {
             ops: Vec::new(),
             blocks: Vec::new(),
             bytes: 0,
+            has_local_writes: false,
             touched: HashSet::with_hasher(hasher.clone()),
             hasher,
             ranges: BTreeMap::new(),
@@ -65,6 +68,7 @@ impl ApplyBatch {
         for op in &ops {
             let (Op::Put { keyspace, key, .. } | Op::Delete { keyspace, key }) = op;
             self.touched.insert(self.hasher.hash_one((*keyspace, &**key)));
+            self.has_local_writes |= *keyspace == Keyspace::Local;
             self.bytes += if let Op::Put { value, .. } = op { value.len() } else { 0 };
         }
         if self.ops.is_empty() {

@@ -160,6 +160,12 @@ impl StoreHandle {
         self.views.get(range)
     }
 
+    /// A number that changes before the engine shows a new descriptor or floor of any replica that has data, or loses one. `None`
+    /// during such a change. What was read of them between two equal numbers has held all the time, which no view can tell.
+    pub fn local_revision(&self) -> Option<u64> {
+        self.views.local_revision()
+    }
+
     /// The view of the replica that holds `key`.
     pub fn view_holding(&self, key: &[u8]) -> Option<ReplicaView> {
         self.views.last_starting(Bound::Included(key)).filter(|view| view.descriptor.span.contains(key))

@@ -59,7 +59,8 @@ impl Applier {
         let old = local::load(self.engine.as_ref(), range)?.descriptor;
         let span = old.map_or_else(|| new.clone(), |old| hull(&old.span, new));
         let position = stores_position.then(|| image.header.position());
-        self.engine.write(local::begin_image(self.engine.as_ref(), range, &span, position)?)?;
+        let ops = local::begin_image(self.engine.as_ref(), range, &span, position)?;
+        self.views.changing_replica(|| self.engine.write(ops))?;
         self.forget(range);
         self.jobs.push(Job(Work::Install { serial, span, image }));
         Ok(())
@@ -76,7 +77,7 @@ impl Applier {
             vec![local::put_tombstone(range, smallest), local::delete_replica(range), local::delete_image(range)];
         ops.extend(local::delete_state(self.engine.as_ref(), range)?);
         ops.extend(span.as_ref().map(|span| local::put_unfinished(range, span)));
-        self.engine.write(ops)?;
+        self.views.changing_replica(|| self.engine.write(ops))?;
         self.forget(range);
         self.views.remove(range);
         self.jobs.push(Job(Work::Destroy { range, span }));

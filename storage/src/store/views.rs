@@ -25,6 +25,8 @@ pub struct Views {
     /// The ranges by their first key, which never changes.
     starts: RwLock<BTreeMap<Vec<u8>, RangeId>>,
     revision: AtomicU64,
+    /// Raised before and after each write that may [change a replica](Views::changing_replica), and so odd during one.
+    replica_changes: AtomicU64,
     /// The leases of the replicas that lead. Locked like `map`.
     leases: RwLock<BTreeMap<RangeId, Arc<Lease>>>,
     /// The replicas that get ticks. Written by the store loop alone; held for one change, lookup or copy.
@@ -64,6 +66,19 @@ impl Views {
     /// Called while `map` is locked or after it was changed, so that a reader of the revision finds the change.
     fn revise(&self) {
         self.revision.fetch_add(1, Ordering::Release);
+    }
+
+    /// See [`StoreHandle::local_revision`](super::StoreHandle::local_revision).
+    pub(super) fn local_revision(&self) -> Option<u64> {
+        Some(self.replica_changes.load(Ordering::SeqCst)).filter(|changes| changes.is_multiple_of(2))
+    }
+
+    /// Runs a write of the applier that changes or deletes a descriptor or a floor. After a failure the state stays unknown.
+    pub(super) fn changing_replica(&self, write: impl FnOnce() -> Result<(), Error>) -> Result<(), Error> {
+        self.replica_changes.fetch_add(1, Ordering::SeqCst);
+        write()?;
+        self.replica_changes.fetch_add(1, Ordering::SeqCst);
+        Ok(())
     }
 
     /// All views, by range id.

@@ -180,6 +180,12 @@ fn a_replica_does_not_read_what_is_collected() {
             far.run(&format!("BEGIN; {READ}; COMMIT")).await;
             let client = |at| regions.world.running(at).unwrap().0.gateway().client.clone();
             let mut old = client(1).begin_as_of(quorate_txn::TxnId(before.parse().unwrap())).await.unwrap();
+            // A first read finds the replica whole, and the node remembers that.
+            let mut early = client(1).begin_as_of(old.read_id()).await.unwrap();
+            let rows = quorate_storage::Span::new([quorate_storage::keys::USER_PREFIX], [0xff]);
+            early.expect_many_reads();
+            early.scan(quorate_txn::Scan::all(rows.clone())).await.unwrap();
+            drop(early);
             (0..3).for_each(|at| regions.world.running(at).unwrap().0.retain(Some(Duration::from_millis(300))));
             // Leaders spare the versions of a gateway's transactions until it has been silent for a while.
             regions.world.network().set(2, 1, |weather| weather.cut = true);
@@ -189,11 +195,10 @@ fn a_replica_does_not_read_what_is_collected() {
             }
             regions.world.network().heal();
             old.expect_many_reads();
-            let rows = quorate_storage::Span::new([quorate_storage::keys::USER_PREFIX], [0xff]);
             old.scan(quorate_txn::Scan::all(rows)).await.is_ok()
         })
     };
-    assert_eq!(["follower-reads-collected", ""].map(read), [true, false]);
+    assert_eq!(["follower-reads-collected", "local-change-unannounced", ""].map(read), [true, true, false]);
 }
 
 #[test]

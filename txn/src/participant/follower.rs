@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   leader     promise allowed? ─► mutex: no commit at or below S from now on; list the writes in flight ─► applied index
-//!   follower   index applied? ─► keys not listed? ─► read the engine ─► same replica as before, and S not collected?
+//!   follower   keys not listed? ─► index applied, and S not collected? ─► read the engine ─► no replica or floor changed meanwhile?
 //! ```
 //! A commit at or below S was admitted before the promise. Either it is applied by that index, or its keys are listed: as
 //! latches, proposed versions, intents or reservations. So the leader waits for nothing, and a follower never looks at intents.
@@ -21,11 +21,12 @@ use crate::columns::survives;
 use crate::lock::Holder;
 use crate::mvcc::{Looked, Versions};
 use crate::{ReadSpan, TxnId};
+use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
-use quorate_storage::range::local::{self, Position};
-use quorate_storage::{CATALOG_RANGE, Error, RangeId, ReplicaId, Span};
-use std::sync::{Arc, OnceLock};
+use quorate_storage::range::local;
+use quorate_storage::{CATALOG_RANGE, Error, RangeId, Span};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum spans that a promise lists. A range with more writes in flight declines.
@@ -47,16 +48,14 @@ pub(super) struct Whole {
 #[derive(Debug)]
 pub(crate) struct HeldPromise {
     pub promise: RangePromise,
-    /// The replica that was found to have all that the promise names. Later reads check it only after their look.
-    replica: OnceLock<Identity>,
+    /// The [revision](quorate_storage::StoreHandle::local_revision) at which the replica was found to have all that the promise names, and its
+    /// history floor then. Held for one copy.
+    checked: Mutex<Option<(u64, TxnId)>>,
 }
-
-/// A replica and its initial position. An image or a removal first deletes the descriptor, and an image ends with another position.
-type Identity = (Option<ReplicaId>, Position);
 
 impl From<RangePromise> for HeldPromise {
     fn from(promise: RangePromise) -> HeldPromise {
-        HeldPromise { promise, replica: OnceLock::new() }
+        HeldPromise { promise, checked: Mutex::default() }
     }
 }
 
@@ -169,25 +168,32 @@ impl Participants {
     fn with_replica<T>(
         &self,
         range: RangeId,
-        HeldPromise { promise, replica }: &HeldPromise,
+        HeldPromise { promise, checked }: &HeldPromise,
         oldest: TxnId,
         look: impl FnOnce(Versions<'_>) -> Result<T, Error>,
     ) -> Option<T> {
-        let engine = self.parts.engine.as_ref();
-        let caught_up = || -> Result<Option<Identity>, Error> {
+        let (engine, store) = (self.parts.engine.as_ref(), &self.parts.store);
+        let revision = store.local_revision()?;
+        let floor_if_caught_up = || -> Result<Option<TxnId>, Error> {
+            if let Some((_, floor)) = checked.lock().filter(|(known, _)| *known == revision) {
+                return Ok(Some(floor));
+            }
             let state = local::load(engine, range)?;
             let lags = state.applied.index < promise.applied.0 && !planted("follower-reads-early");
-            let is_promised = state.descriptor.is_some_and(|descriptor| descriptor.generation == promise.generation);
-            Ok((is_promised && !lags).then_some((state.replica, state.initial)))
+            if lags || state.descriptor.is_none_or(|descriptor| descriptor.generation != promise.generation) {
+                return Ok(None);
+            }
+            let floor = stored_floor(engine, range, HISTORY_FLOOR)?;
+            // A change that has begun meanwhile has left this revision behind for good.
+            *checked.lock() = Some((revision, floor));
+            Ok(Some(floor))
         };
-        let checked = || -> Result<Option<T>, Error> {
-            let Some(before) = replica.get().map_or_else(caught_up, |known| Ok(Some(*known)))? else { return Ok(None) };
-            replica.get_or_init(|| before);
-            let found = look(Versions::new(engine, None))?;
-            let is_kept = stored_floor(engine, range, HISTORY_FLOOR)? <= oldest || planted("follower-reads-collected");
-            Ok((is_kept && caught_up()? == Some(before)).then_some(found))
-        };
-        checked().map_err(|error| self.parts.store.read_failed(range, error)).ok()?
+        let found = floor_if_caught_up().and_then(|floor| {
+            let is_kept = floor.is_some_and(|floor| floor <= oldest || planted("follower-reads-collected"));
+            is_kept.then(|| look(Versions::new(engine, None))).transpose()
+        });
+        let found = found.map_err(|error| store.read_failed(range, error)).ok()?;
+        found.filter(|_| store.local_revision() == Some(revision))
     }
 }
 

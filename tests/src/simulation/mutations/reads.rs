@@ -173,4 +173,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a follower reads below what is collected",
         finder: Finder::Test("a_replica_does_not_read_what_is_collected"),
     },
+    Mutation {
+        name: "local-change-unannounced",
+        what: "a follower relies on a history floor that has risen since it was read",
+        finder: Finder::Test("a_replica_does_not_read_what_is_collected"),
+    },
 ];
