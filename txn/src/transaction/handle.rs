@@ -4,6 +4,7 @@ use super::catalog::Catalog;
 use super::client::Client;
 use super::deferred::Deferred;
 use super::gaps::Gaps;
+use super::grants::Locked;
 use super::known::Known;
 use super::memory::Used;
 use super::named::Named;
@@ -12,18 +13,17 @@ use super::options::{CommitProtocol, First, Isolation, Mark, TxnOptions};
 use super::overlay::{NEWEST, Overlay};
 use super::postponed::Postponed;
 use super::progress::Progress;
-use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
-use super::release::unlock;
-use super::request::{Lock, Rows};
+use super::promised::Promised;
+use super::reads::ReadSet;
 use super::speculation::Speculated;
-use crate::api::{Base, Holding, LockTerms, Request, TxnMeta};
+use crate::api::{Base, LockTerms, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
 use crate::inspect::Listed;
 use crate::jobs::Job;
-use crate::lock::{Grant, TakenLocks};
+use crate::lock::TakenLocks;
 use crate::oracle::{CommitIds, Reading};
-use crate::router::{Route, Wish};
-use crate::{Attempt, Columns, CommitToken, ReadSpan, StartId, TxnId};
+use crate::router::Wish;
+use crate::{Attempt, Columns, CommitToken, StartId, TxnId};
 use parking_lot::Mutex;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, RangeId, Span, invariant};
@@ -33,36 +33,6 @@ use std::time::Duration;
 
 /// The number of rows that a single statement locks before it continues without locks.
 const MANY_LOCKS: usize = 4096;
-
-/// A transaction's locks in one range.
-#[derive(Clone, Debug)]
-pub(super) struct Locked {
-    /// Covers the keys for which it has requested locks.
-    pub span: Span,
-    /// The grant of these locks, once the range has granted any.
-    pub grant: Option<Grant>,
-}
-
-impl Locked {
-    /// Widens its span to cover another.
-    pub fn cover(&mut self, span: Span) {
-        if span.start < self.span.start {
-            self.span.start = span.start;
-        }
-        if span.end > self.span.end {
-            self.span.end = span.end;
-        }
-    }
-}
-
-/// Reads at an earlier S that must stay valid.
-#[derive(Debug)]
-pub(super) struct Promised {
-    since: TxnId,
-    reads: ReadSet,
-    /// The number of spans and bytes of these reads and of all earlier ones together.
-    total: (usize, usize),
-}
 
 /// One attempt of a transaction. Dropping it without commit rolls it back.
 #[derive(Debug, quorate_derive::SendSync)]
@@ -385,58 +355,6 @@ impl Transaction {
         self.must_stay_valid(Span::point(key), columns);
     }
 
-    /// The reads that must stay valid below SERIALIZABLE, each with the S that it was read at.
-    pub(super) fn promised_spans(&self) -> Vec<ReadSpan> {
-        let mut spans = self.promised.spans(|_| false);
-        for Promised { since, reads, .. } in &self.promised_before {
-            let before = reads.spans(|_| false).into_iter();
-            spans.extend(before.map(|read| ReadSpan { since: Some(*since), ..read }));
-        }
-        spans
-    }
-
-    /// Moves to a new S at READ COMMITTED. Earlier reads that must stay valid are checked against their own S. When
-    /// there are too many, all are refreshed to the new S and merged into one bounded set.
-    pub(super) async fn move_read_id(&mut self, to: TxnId) -> Result<()> {
-        let is_too_many = self.has_too_many_promised();
-        self.set_read_id(to);
-        if is_too_many {
-            let (spans, at) = (self.promised_spans(), self.read_id);
-            // The steps of a load share one S. Checking their reads could scan all its parents again and again.
-            let earlier = spans.iter().filter(|read| read.since != Some(at)).cloned().collect();
-            if !self.client.coordinator().refresh(self.meta(), earlier, at, at, false).await? {
-                return Err(Error::Retry(RetryReason::ReadConflict));
-            }
-            let mut all = ReadSet::default();
-            spans.into_iter().for_each(|read| all.add_span(read.span, &read.columns));
-            all.bound(|_| false, 0);
-            self.promised_before = vec![Promised { since: at, total: (all.len(), all.bytes()), reads: all }];
-        }
-        Ok(())
-    }
-
-    /// The part of [`Transaction::move_read_id`] that needs no waiting.
-    pub(super) fn set_read_id(&mut self, to: TxnId) {
-        invariant!(!self.has_postponed(), "S moves while a lock is postponed");
-        let since = std::mem::replace(&mut self.read_id, to);
-        self.locks_at_read_id = self.lock_requests;
-        if !self.promised.is_empty() {
-            let total = self.promised_total();
-            self.promised_before.push(Promised { since, reads: std::mem::take(&mut self.promised), total });
-        }
-    }
-
-    /// Whether the reads at S take those that must stay valid beyond their limits.
-    pub(super) fn has_too_many_promised(&self) -> bool {
-        let (spans, bytes) = self.promised_total();
-        !self.promised.is_empty() && (spans > MOST_SPANS || bytes > MOST_BYTES)
-    }
-
-    fn promised_total(&self) -> (usize, usize) {
-        let (spans, bytes) = self.promised_before.last().map_or((0, 0), |earlier| earlier.total);
-        (spans + self.promised.len(), bytes + self.promised.bytes())
-    }
-
     /// Marks the transaction as changing the catalog: its commit ID becomes the oracle's catalog ID.
     pub fn changes_catalog(&mut self) {
         self.changes_catalog = true;
@@ -451,66 +369,6 @@ impl Transaction {
     pub fn mark(&self) -> Mark {
         let promises = self.promised_before.len() + usize::from(!self.promised.is_empty());
         Mark { writes: self.overlay.mark(), promises, locks: self.lock_requests, relied: self.catalog.mark() }
-    }
-
-    /// Releases the locks taken since `mark`. Call it after [`Transaction::rollback_to`], if no running statement needs
-    /// them.
-    #[crate::boxed]
-    pub async fn unlock_since(&mut self, mark: Mark) {
-        let (after, up_to) = (mark.locks.max(self.kept_locks), self.lock_requests);
-        let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
-        self.known = Known::default();
-        self.memory.unlock_after(after);
-        self.taken.release_after(after);
-        self.follows_changes_since(after);
-        for (range, locked) in &self.locked {
-            let (router, span) = (Arc::clone(self.client.router()), locked.span.clone());
-            let since = async move { unlock(&router, span, || Request::UnlockSince { attempt, after, up_to }).await };
-            self.now_or_later(*range, Box::pin(since)).await;
-        }
-    }
-
-    /// Whether the transaction tracks the grants of its locks, and checks them when it ends.
-    pub(super) fn keeps_track(&self) -> bool {
-        self.client.version().has(Feature::LockGrants)
-    }
-
-    /// The locks that ranges have granted.
-    pub(super) fn holdings(&self) -> impl Iterator<Item = (&Span, Holding)> {
-        let owner = self.locker;
-        let holding = move |locked: &Locked| Some(Holding { owner: owner?, grant: locked.grant? });
-        self.locked.values().filter_map(move |locked| Some((&locked.span, holding(locked)?)))
-    }
-
-    /// Records the grant that a range returned for the transaction's locks, and the locks. `gets` are the keys that were asked
-    /// for one by one.
-    ///
-    /// # Errors
-    /// [`RetryReason::LocksLost`] if the range returned a different grant before.
-    pub(super) fn granted<'k>(&mut self, rows: &Rows, lock: Lock, gets: impl Iterator<Item = &'k [u8]>) -> Result<()> {
-        if let Some(lock) = lock {
-            self.note_taken(rows, lock, gets);
-        }
-        self.former_holder = self.former_holder.max(rows.after);
-        rows.grant.as_ref().map_or(Ok(()), |(route, grant)| self.note_grant(route, *grant))
-    }
-
-    /// The grant of the transaction's locks in a range, if it has got any.
-    pub(super) fn grant_in(&self, route: &Route) -> Option<Grant> {
-        self.locked.get(&route.descriptor.id)?.grant
-    }
-
-    /// The part of [`Transaction::granted`] that records the grant.
-    pub(super) fn note_grant(&mut self, route: &Route, grant: Grant) -> Result<()> {
-        let Some(locked) = self.locked.get_mut(&route.descriptor.id) else { return Ok(()) };
-        // An outdated route may have added keys that were split off before this grant. Their range does not know it.
-        if locked.grant.is_none()
-            && !route.descriptor.span.covers(&locked.span)
-            && let Some(span) = locked.span.intersect(&route.descriptor.span)
-        {
-            locked.span = span;
-        }
-        if *locked.grant.get_or_insert(grant) == grant { Ok(()) } else { Err(Error::Retry(RetryReason::LocksLost)) }
     }
 
     /// Undoes the writes since `mark`, and drops the reads that had to stay valid for them. Locks and the read set

@@ -23,7 +23,7 @@
 //!
 //! A begin, a read or the end of a reader that needs no waiting is a plain call, and makes no future (`plain`).
 //!
-//! A statement reads the state in which it began (`statement`).
+//! A statement reads the state in which it began (`statement`). Some of its reads must stay valid after S has moved on (`promised`).
 //!
 //! A long scan may be filtered and aggregated by the leaseholders (`reduce`). Many short ones share their requests (`scan_many`).
 //! The values of many keys come in parts of a bounded size (`get_many`). Large values are attached last (`large_values`).
@@ -39,7 +39,7 @@
 //! `detach` stops after the votes and leaves the rest to any session that knows the name (`detached`).
 //!
 //! The writes, and at SERIALIZABLE all reads, are validated again at commit regardless of locks. Still, a lock excludes
-//! others until the transaction ends: a transaction that has lost a lock with its leader claims it from the next one when it
+//! others until the transaction ends (`grants`): a transaction that has lost a lock with its leader claims it from the next one when it
 //! locks again in that range or commits (`reclaim`), and fails if that refuses ([`RetryReason::LocksLost`](crate::RetryReason::LocksLost)).
 //!
 //! Invariant: [`Error::Retry`](crate::Error::Retry) is returned only when the attempt is not and will never be
@@ -58,6 +58,7 @@ mod deferred;
 mod detached;
 mod gaps;
 mod get_many;
+mod grants;
 mod handle;
 mod journal;
 mod known;
@@ -73,6 +74,7 @@ mod path;
 mod plain;
 mod postponed;
 mod progress;
+mod promised;
 mod read;
 mod reads;
 mod recheck;

@@ -1,7 +1,8 @@
 //! Reads of a transaction: from the overlay, from its cache of rows, or from the leaseholders at S.
 
 use super::get_many::PART_BYTES;
-use super::handle::{Locked, Transaction};
+use super::grants::Locked;
+use super::handle::Transaction;
 use super::large_values::is_wide;
 use super::options::{Isolation, Page, Scan};
 use super::reads::MOST_SPANS;

@@ -10,7 +10,8 @@
 //! The range decides (`participant/reclaim.rs`). Locks on names are not listed, and stay lost.
 
 use super::cut::Part;
-use super::handle::{Locked, Transaction};
+use super::grants::Locked;
+use super::handle::Transaction;
 use super::options::{First, Isolation};
 use super::request::Rows;
 use crate::TxnId;

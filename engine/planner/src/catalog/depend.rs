@@ -8,9 +8,10 @@
 //! ```
 //! Containment needs no edges: a database holds its schemas, a schema its objects, a table its indexes and constraints.
 
-use super::descriptor::{ForeignKey, Index, Sequence, Table};
+use super::descriptor::{ForeignKey, Index, Table};
 use super::kind::NameKind;
 use super::object::{Dependency, Object, Part, Tie};
+use super::sequence::Sequence;
 use super::stored::{Stored, Used};
 use super::{CatalogView, ColumnId, IndexId, Shared, definition, parse_qualified};
 use imbl::{OrdMap, OrdSet};

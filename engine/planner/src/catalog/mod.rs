@@ -9,7 +9,7 @@
 //! here, their rows are made by the executor from a `CatalogView` and the cluster's state.
 //!
 //! ```text
-//!   descriptors    descriptor.rs, kind.rs, index.rs, partition.rs, links.rs, missing.rs, view_definition.rs,
+//!   descriptors    descriptor.rs, kind.rs, index.rs, partition.rs, links.rs, missing.rs, view_definition.rs, sequence.rs,
 //!                  user_type.rs, routine.rs, trigger.rs, search_trigger.rs, extension.rs, operator_class.rs, not_null.rs
 //!   keys           group.rs (tables whose keys are neighbours)
 //!   one version    catalog_view/, basis.rs (the look-ups of a plan), system/ (system tables)
@@ -51,6 +51,7 @@ pub mod rights;
 mod role;
 pub mod routine;
 pub mod search_trigger;
+mod sequence;
 pub mod spelling;
 pub mod stored;
 pub mod system;
@@ -68,8 +69,7 @@ pub use collation::UserCollation;
 pub use descriptor::{
     Check, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule, Identity, Index,
     IndexColumn, IndexId, Locale, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence,
-    ROOT_ROLE, ROWID, Reference, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, StorageOptions,
-    Table, TableId,
+    ROOT_ROLE, ROWID, Reference, RoleId, Schema, SchemaId, SequenceId, StorageOptions, Table, TableId,
 };
 pub use extension::Extension;
 pub use group::Group;
@@ -91,6 +91,7 @@ pub use rights::Actor;
 pub use role::{
     CREATEROLE_NEEDS_ADMIN, DefaultAcl, Membership, MembershipLimits, Ownership, Role, RoleRecord, Settings,
 };
+pub use sequence::{Sequence, SequenceOptions};
 pub use stored::Stored;
 pub use system::VirtualTable;
 pub use user_type::{DomainCheck, UserType};

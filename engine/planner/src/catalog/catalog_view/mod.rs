@@ -8,11 +8,12 @@ mod long_names;
 use super::basis::{Lookup, Trace};
 use super::depend::Graph;
 use super::descriptor::{
-    ColumnId, Database, DatabaseId, IndexId, RoleId, Schema, SchemaId, Sequence, SequenceId, Table, TableId,
+    ColumnId, Database, DatabaseId, IndexId, RoleId, Schema, SchemaId, SequenceId, Table, TableId,
 };
 use super::kind::{Described, Kind, NameKind, Shared};
 use super::object::{Dependency, Object, Part};
 use super::role::{Ownership, Role};
+use super::sequence::Sequence;
 use super::{Descriptor, Record, SearchPath, VirtualTable, links, system};
 use crate::parser;
 use imbl::{OrdMap, OrdSet};
