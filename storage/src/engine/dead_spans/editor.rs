@@ -14,6 +14,7 @@ use crate::mutation::planted;
 use crate::{Error, Keyspace, Span, invariant};
 use bytes::Bytes;
 use parking_lot::MutexGuard;
+use smallvec::SmallVec;
 use std::sync::atomic::Ordering;
 
 /// The entries by which a span grows in each direction from one seed. It bounds the pause of the writer.
@@ -56,7 +57,11 @@ pub(in crate::engine) struct Editor<'a> {
     /// The number of puts that have met a span.
     cuts: usize,
     seeds: Vec<Vec<u8>>,
+    /// Keys that no span covers or borders, around the last deletion that was looked up: the start and the end, both excluded.
+    clear: (Key, Key),
 }
+
+type Key = SmallVec<[u8; 32]>;
 
 /// The dead entries at one end of a span.
 #[derive(Default)]
@@ -97,7 +102,15 @@ impl<'a> Editor<'a> {
     }
 
     fn holding(host: &'a dyn Host, upkeep: MutexGuard<'a, Upkeep>) -> Editor<'a> {
-        Editor { host, spans: host.dead_spans(), upkeep, cut: Vec::new(), cuts: 0, seeds: Vec::new() }
+        Editor {
+            host,
+            spans: host.dead_spans(),
+            upkeep,
+            cut: Vec::new(),
+            cuts: 0,
+            seeds: Vec::new(),
+            clear: Default::default(),
+        }
     }
 
     /// Announces the writes of a batch, before it is visible.
@@ -113,7 +126,10 @@ impl<'a> Editor<'a> {
 
     /// Announces one write to Data, before it is visible.
     pub(in crate::engine) fn before_write(&mut self, key: &[u8], value: Option<&[u8]>) {
-        let is_covered = self.spans.map.read().covering(key).is_some();
+        // The keys of a batch mostly ascend, and an editor only shrinks spans until it finishes.
+        let (start, end) = &self.clear;
+        let is_clear = **start < *key && *key < **end && !is_successor(key, end);
+        let is_covered = !is_clear && self.spans.map.read().covering(key).is_some();
         if is_covered {
             if value.is_none() || planted("dead-span-uncut") {
                 return;
@@ -125,9 +141,17 @@ impl<'a> Editor<'a> {
             invariant!(self.spans.map.read().covering(key).is_none(), "a dead span hides a new value");
         }
         let is_deletion = deletion_id(value).is_some();
-        if is_deletion && (self.upkeep.samples(self.spans.min_entries) || self.spans.map.read().borders(key)) {
+        if is_deletion && (self.upkeep.samples(self.spans.min_entries) || !is_clear && self.borders(key)) {
             self.seed(key.to_vec());
         }
+    }
+
+    /// Whether an uncovered key is the next one before or after a span. Remembers the keys between those two.
+    fn borders(&mut self, key: &[u8]) -> bool {
+        let map = self.spans.map.read();
+        let (before, after) = map.neighbours(key);
+        self.clear = (Key::from_slice(before.unwrap_or_default()), Key::from_slice(after.unwrap_or(&[u8::MAX])));
+        before == Some(key) || after.is_some_and(|start| is_successor(key, start))
     }
 
     /// The keys from a covered one up to the next entry, or to the end of its span. No scan gains by skipping them.

@@ -72,12 +72,6 @@ impl SpanMap {
         (before, self.starting_from(key).next().map(|(start, _)| start.as_slice()))
     }
 
-    /// Whether an uncovered key is the next one before or after a span.
-    pub(super) fn borders(&self, key: &[u8]) -> bool {
-        let (before, after) = self.neighbours(key);
-        before == Some(key) || after.is_some_and(|start| is_successor(key, start))
-    }
-
     /// The only possible key between the bound of a scan and the next span in its direction, with the start of that span.
     pub(super) fn lone_key<'a>(&'a self, bound: &'a [u8], reverse: bool) -> Option<(&'a [u8], &'a [u8])> {
         if reverse {
