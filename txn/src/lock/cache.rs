@@ -169,10 +169,29 @@ impl Steps {
         if span.start >= span.end {
             return;
         }
-        // Fast path: a lookup's span usually equals a step or overlaps none, and one search shows which.
+        // Fast path: a lookup's span usually lies within a step or overlaps none, and one search shows which.
         match self.0.range_mut::<[u8], _>((Bound::Unbounded, Bound::Excluded(span.end.as_slice()))).next_back() {
-            Some((start, step)) if *start == span.start && step.end == span.end => {
-                step.promise = step.promise.merge(promise);
+            Some((start, step)) if *start <= span.start && span.end <= step.end => {
+                let (before, merged) = (step.promise, step.promise.merge(promise));
+                if merged == before {
+                    return;
+                }
+                let is_first = *start == span.start;
+                if is_first && step.end == span.end {
+                    step.promise = merged;
+                    return;
+                }
+                let raised = Step { end: span.end.clone(), promise: merged };
+                let end = if is_first {
+                    std::mem::replace(step, raised).end
+                } else {
+                    let end = std::mem::replace(&mut step.end, span.start.clone());
+                    self.0.insert(span.start.clone(), raised);
+                    end
+                };
+                if span.end < end {
+                    self.0.insert(span.end.clone(), Step { end, promise: before });
+                }
                 return;
             }
             Some((_, step)) if step.end > span.start => {}

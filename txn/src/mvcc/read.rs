@@ -22,6 +22,8 @@ type Harmless<'a> = &'a dyn Fn(Option<&[u8]>, Option<&[u8]>) -> bool;
 pub(super) const SEARCH_BYTES: usize = 1024;
 /// The cost of a tombstone besides its key, counted in bytes.
 const TOMBSTONE_BYTES: usize = 64;
+/// The pairs that a scan makes room for with its first one.
+const FIRST_PAIRS: usize = 16;
 /// Stands for an aborted insert in a walk, which must be able to stop there.
 const ABSENT: Version = Version { id: TxnId(0), value: None };
 
@@ -182,6 +184,9 @@ impl<'a> Versions<'a> {
             bytes += key.len() + value.len();
             let full = scanned.pairs.len() + 1 >= limits.pairs || bytes >= limits.bytes;
             scanned.shown = scanned.shown.max(newest);
+            if scanned.pairs.is_empty() {
+                scanned.pairs.reserve(limits.pairs.min(FIRST_PAIRS));
+            }
             scanned.pairs.push((key, value));
             if full {
                 scanned.resume = scanned.pairs.last().and_then(|(key, _)| rest(span, key, reverse));

@@ -97,6 +97,12 @@ impl Target for &[u8] {
     }
 }
 
+impl Target for &Span {
+    fn key_or_span(&self) -> Either<&[u8], &Span> {
+        Right(self)
+    }
+}
+
 /// A read that asks for admission.
 pub(super) struct Reading<'a, T = Read> {
     pub attempt: Attempt,

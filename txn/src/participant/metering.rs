@@ -17,12 +17,13 @@ impl Participant {
         }
     }
 
-    /// Counts a plain read of keys like a request. That is built only if a sample wants it.
     pub(super) fn count_gets(&self, meta: &TxnMeta, keys: &[&[u8]]) {
-        let request = || {
-            let reads = keys.iter().map(|key| Read::Get { key: key.to_vec() }).collect();
-            Request::Read { meta: *meta, reads, lock: None, speculative: false }
-        };
+        self.count_plain(meta, || keys.iter().map(|key| Read::Get { key: key.to_vec() }).collect());
+    }
+
+    /// Counts a plain read like a request. That is built only if a sample wants it.
+    pub(super) fn count_plain(&self, meta: &TxnMeta, reads: impl Fn() -> Vec<Read>) {
+        let request = || Request::Read { meta: *meta, reads: reads(), lock: None, speculative: false };
         self.seams.requests.fetch_add(1, Ordering::Relaxed);
         let serial = self.meter.lock().record_read(meta, request);
         if heat::is_sampled(serial) {

@@ -11,15 +11,15 @@
 
 use super::admit::{Reading, Target};
 use super::lock_request::LockRequest;
-use super::read::NEWEST;
+use super::read::{NEWEST, SCAN_BYTES, limits_of};
 use super::service::Participant;
 use crate::TxnId;
-use crate::api::{Holding, KeepLocks, RangeRequest, ReadResult, Request, TxnMeta};
-use crate::mvcc::{Unresolved, Versions};
+use crate::api::{Holding, KeepLocks, RangeRequest, Read, ReadResult, Request, TxnMeta};
+use crate::mvcc::{Scanned, Unresolved, Versions};
 use bytes::Bytes;
-use quorate_storage::Error;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
+use quorate_storage::{Error, Span};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -59,6 +59,22 @@ impl Participant {
         })?;
         self.count_gets(meta, keys);
         Some(values)
+    }
+
+    /// The first pairs of `span` at S, as a [`Read::Scan`] would give them.
+    pub(crate) fn scan_now(
+        &self,
+        generation: u64,
+        meta: &TxnMeta,
+        span: &Span,
+        limit: u64,
+        reverse: bool,
+    ) -> Option<Scanned> {
+        let view = self.ready_view(generation).ok().filter(|view| view.descriptor.span.covers(span))?;
+        let scan = |versions: Versions<'_>| versions.scan_at(span, meta.read_id, reverse, limits_of(limit, SCAN_BYTES));
+        let scanned = self.read_admitted(&view, meta, &[span], scan)?;
+        self.count_plain(meta, || vec![Read::Scan { span: span.clone(), limit, reverse }]);
+        Some(scanned)
     }
 
     /// The results of a [`Request::Read`] without locks.

@@ -4,6 +4,7 @@
 //!   begin_now               S from the oracle of this node, if that is its only voter
 //!   restart_statement_now   likewise, for the next statement at READ COMMITTED
 //!   get_now                 own writes ─► gaps and known rows ─► the leaseholder on this node (`participant/plain.rs`)
+//!   scan_now                a span without own writes, in one range of this node
 //!   commit_now              nothing is written or locked
 //! ```
 //! Each may decline, and the caller then awaits the async call. That one tries the plain way too, and boxes a future only to wait.
@@ -13,13 +14,15 @@
 
 use super::client::Client;
 use super::handle::Transaction;
-use super::options::{Committed, First, Isolation, TxnOptions};
-use super::read::check_key;
+use super::large_values::is_wide;
+use super::options::{Committed, First, Isolation, Page, Scan, TxnOptions};
+use super::read::{before, check_key};
 use super::request::{Lock, Rows};
 use crate::Columns;
 use crate::api::{LockMode, LockWait, RangeRequest, Read};
 use crate::error::Result;
 use crate::lock::LockSpec;
+use crate::mvcc::Scanned;
 use crate::participant::{LockRequest, Participant};
 use crate::router::Route;
 use crate::trace::{CommitPath, CommitTrace};
@@ -166,6 +169,37 @@ impl Transaction {
             self.note_grant(route, grant)?;
         }
         Ok(Some(value))
+    }
+
+    /// [`Transaction::scan_columns`] as a plain call, which copies no span; `None` if the scan must wait, locks, or meets own writes. The
+    /// page may end early, even before its first pair. It is meant for index entries: a page with a wide row is read in vain.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    pub fn scan_now(&mut self, scan: &Scan, columns: &Columns) -> Result<Option<Page>> {
+        self.check_open()?;
+        let span = &scan.span;
+        let Some(limit) = scan.limit.filter(|limit| *limit > 0 && scan.lock.is_none()) else { return Ok(None) };
+        let is_ordinary = span.start < span.end && check_key(&span.start).and(check_key(&span.end)).is_ok();
+        if !is_ordinary || self.is_deferred() || self.needs_room() {
+            return Ok(None);
+        }
+        if self.has_writes() && self.overlay.may_overlap(span) {
+            return Ok(None);
+        }
+        let router = self.client.router();
+        let Some(route) = router.cached(&span.start) else { return Ok(None) };
+        let Some(leader) = router.participants.get(route.descriptor.id) else { return Ok(None) };
+        let scanned = leader.scan_now(route.descriptor.generation, &self.meta(), span, limit, scan.reverse);
+        let Some(Scanned { pairs, resume, .. }) = scanned else { return Ok(None) };
+        if pairs.iter().any(|(_, value)| is_wide(value)) {
+            return Ok(None);
+        }
+        self.count_read(&route);
+        self.bound_reads();
+        let covered = resume.as_ref().map(|resume| before(span, resume, scan.reverse));
+        self.note_span(covered.as_ref().unwrap_or(span), &pairs, scan, columns);
+        Ok(Some(Page { pairs, resume }))
     }
 
     /// Answers reads without locks by a plain call, if the leaseholder is on this node and need not wait.

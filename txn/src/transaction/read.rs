@@ -14,6 +14,7 @@ use crate::mvcc::piece;
 use bytes::Bytes;
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::{RangeId, Span};
+use std::ops::Deref;
 
 impl Transaction {
     /// The value of `key`, as of S and own writes.
@@ -320,7 +321,13 @@ impl Transaction {
     }
 
     /// Adds a scanned span to the read set. A scan that skips locked rows depends only on the rows that it returns.
-    pub(super) fn note_span(&mut self, span: &Span, pairs: &[(Blob, Blob)], scan: &Scan, columns: &Columns) {
+    pub(super) fn note_span<B: Deref<Target = [u8]>>(
+        &mut self,
+        span: &Span,
+        pairs: &[(B, B)],
+        scan: &Scan,
+        columns: &Columns,
+    ) {
         if scan.looks_only {
             return;
         }

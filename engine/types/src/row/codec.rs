@@ -73,6 +73,7 @@ impl<'a> RowWriter<'a> {
     ///
     /// # Errors
     /// XX001 if `from` is damaged.
+    #[inline]
     pub fn copy(&mut self, id: u32, from: &mut EncodedRow<'_>) -> Result<()> {
         if let Some((class, payload)) = from.column(id)? {
             self.head(id, class);
@@ -329,6 +330,7 @@ impl<'a> EncodedRow<'a> {
     }
 
     /// Class and payload of a column; ids must ascend from call to call.
+    #[inline]
     fn column(&mut self, id: u32) -> Result<Option<(u8, &'a [u8])>> {
         let id = u64::from(id);
         while self.last.is_none_or(|(last, _)| last < id) && !self.cursor.0.is_empty() {

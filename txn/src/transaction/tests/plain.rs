@@ -6,12 +6,12 @@ use crate::lock::BLOCK_KEYS;
 use crate::transaction::plain::TURN_READS;
 use crate::transaction::request::Lock;
 use crate::{
-    Client, CommitPath, Detach, Error, First, Isolation, LockMode, LockWait, RetryReason, Transaction, TxnId,
+    Client, CommitPath, Detach, Error, First, Isolation, LockMode, LockWait, RetryReason, Scan, Transaction, TxnId,
     TxnOptions,
 };
 use bytes::Bytes;
-use quorate_storage::RangeId;
 use quorate_storage::mutation::assert_noticed;
+use quorate_storage::{RangeId, Span};
 use std::pin::pin;
 use std::time::Duration;
 
@@ -37,6 +37,26 @@ fn read_committed() -> TxnOptions {
 
 fn leader(world: &World) -> &Client {
     world.clients.iter().find(|client| client.router().is_local(RANGE)).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plain_scan_gives_the_page_of_the_waiting_way_and_is_validated() {
+    let world = World::new(1, 1).await;
+    let keys = ["a", "b", "c", "d"].map(|name| key(0, name));
+    world.write(&[(&keys[0], "1"), (&keys[2], "3"), (&keys[3], "4")]).await;
+    let all = Scan::all(Span::new(keys[0].clone(), key(0, "z")));
+    for (limit, reverse) in [(2, false), (2, true), (9, false)] {
+        let (mut txn, scan) = (world.begin().await, Scan { limit: Some(limit), reverse, ..all.clone() });
+        let (plain, waited) = (txn.scan_now(&scan, &None).unwrap().unwrap(), txn.scan(scan).await.unwrap());
+        assert_eq!((plain.pairs, plain.resume), (waited.pairs, waited.resume));
+    }
+    let (mut txn, scan) = (world.begin().await, Scan { limit: Some(2), ..all });
+    assert!(txn.scan_now(&Scan { lock: LOCK, ..scan.clone() }, &None).unwrap().is_none());
+    txn.scan_now(&scan, &None).unwrap().unwrap();
+    txn.put(keys[3].clone(), b"own".to_vec());
+    assert!(txn.scan_now(&scan, &None).unwrap().is_none());
+    world.write(&[(&keys[1], "a phantom")]).await;
+    assert!(matches!(txn.commit().await, Err(Error::Retry(RetryReason::ReadConflict))));
 }
 
 #[tokio::test(start_paused = true)]

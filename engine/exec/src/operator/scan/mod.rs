@@ -6,7 +6,7 @@
 //!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
 //!   groups              scan, and jump            only the first rows of each (skip.rs)
-//!   secondary           scan, then get_part       unless the entry holds all that is needed; a plain call if it can be (fetch.rs)
+//!   secondary           scan, then get_part       unless the entry holds all that is needed; plain calls if they can be (fetch.rs)
 //!   search              scans, then get_part      the rows that inverted indexes list (inverted.rs)
 //!   nearest             cells, then get_part      the rows that a vector index names (nearest.rs, an operator of its own)
 //! ```
@@ -280,6 +280,13 @@ impl ScanOperator {
             if page.pairs.iter().any(|(_, row)| sieve::needs_values(layout, row)) {
                 dropped = boxed(|| sieve::load_page(scan, layout, &mut page, context)).await?;
             }
+            page
+        } else if is_single
+            && !layout.is_primary
+            && self.page <= FIRST_PAGE
+            && context.env.batching.is_none()
+            && let Some(page) = context.reader().scan_now(&request, used)?
+        {
             page
         } else if is_single {
             context.scan_page(request, used).await?
