@@ -9,6 +9,7 @@
 #   simple-update, tpcb-like  pgbench, prepared, each table in ranges of its own
 #   one-client, points        tpcb-like with one client; pgbench's reads by key
 #   throughput                all of the above
+#   values                    CPU time of the servers for INSERT of 1,000 rows of constants
 #   logins, ddl, idle         connections a second; transactions beside DDL; CPU of three nodes at rest
 #
 # Each database is loaded once. --runs counts the pairs of turns. --ramp is the warm-up before a server's first turn, in
@@ -36,9 +37,9 @@ done
 
 throughput=single,repl,spread,simple-update,tpcb-like,one-client,points
 only=${only/throughput/$throughput}
-if [ "$only" = all ]; then only=$throughput,logins,ddl,idle; fi
+if [ "$only" = all ]; then only=$throughput,values,logins,ddl,idle; fi
 for row in ${only//,/ }; do
-  [[ ,$throughput,logins,ddl,idle, == *,$row,* ]] || { echo "unknown row $row" >&2; exit 2; }
+  [[ ,$throughput,values,logins,ddl,idle, == *,$row,* ]] || { echo "unknown row $row" >&2; exit 2; }
 done
 wanted() { # ROW...: whether any of them is
   local row
@@ -204,6 +205,34 @@ fi
 if wanted single; then compare single; fi
 if wanted repl spread; then compare repl; fi
 if wanted points simple-update tpcb-like one-client; then compare_pgbench; fi
+if wanted values; then
+  ticks_with_children() { # PID: also those that have ended
+    local pid
+    for pid in "$1" $(pgrep -P "$1"); do cat "/proc/$pid/stat" 2>/dev/null || true; done | awk '{ sum += $14 + $15 + $16 + $17 } END { print sum }'
+  }
+  insert_values() { # URL PID: prints the nanoseconds for each row
+    local before
+    before=$(ticks_with_children "$2")
+    psql -q -v ON_ERROR_STOP=1 -f "$dir/values.sql" "$1"
+    # Background work counts if it falls within a second: Quorate's ANALYZE mostly does, PostgreSQL's and its checkpoint mostly not.
+    sleep 1
+    echo $((($(ticks_with_children "$2") - before) * 1000000000 / $(getconf CLK_TCK) / rows))
+  }
+  rows=200000
+  start_postgres_single
+  start_quorate_single
+  for url in "$pg_url" "$q_url"; do psql -q "$url" -c 'create table note (id bigint primary key, n bigint not null, body text not null)'; done
+  for run in $(seq "$runs"); do
+    seq $((run * rows)) $(((run + 1) * rows - 1)) | awk -v q="'" '{
+      printf "%s(%d, %d, %snote %d of many%s)%s", $1 % 1000 ? ", " : "insert into note values ", $1, $1 % 7, q, $1, q, $1 % 1000 == 999 ? ";\n" : ""
+    }' >"$dir/values.sql"
+    insert_values "$pg_url" "$(head -n 1 "$dir/pg-a/postmaster.pid")" >>"$dir/postgres.values"
+    insert_values "$q_url" "${pids[0]}" >>"$dir/quorate.values"
+  done
+  end_round
+  report "values, CPU in ns" PostgreSQL "$dir/postgres.values" Quorate "$dir/quorate.values"
+  rm -rf "$dir"/pg-* "$dir"/q?
+fi
 if wanted logins; then
   # Connections per second, each with a password (SCRAM-SHA-256) and one statement; both systems run, and take turns.
   logins() { # PORT SSLMODE

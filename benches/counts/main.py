@@ -94,6 +94,8 @@ class Server:
         self.folder, self.dumps = folder, 0
         self.environment = os.environ | {"PGHOST": "127.0.0.1", "PGPORT": str(port), "PGUSER": "root"}
         self.environment |= {"PGDATABASE": "postgres", "PGSSLMODE": "disable"}
+        # Writes would set off an ANALYZE in the background, at a moment that differs from run to run.
+        self.environment |= {"PGOPTIONS": "-c track_counts=off"}
         addresses = ["--sql-addr", f"127.0.0.1:{port}", "--node-addr", f"127.0.0.1:{port + 1}", "--http-addr", "off"]
         command = [*callgrind(folder / "server"), "--instr-atstart=no", program, "start", str(folder / "node"), *addresses]
         with (folder / "node.log").open("w") as log:

@@ -118,7 +118,9 @@ def embedded(logs: Logs) -> list[Comparison]:
         "read by key": "read by key",
         "ten rows by an index": "ten rows by an index",
         "insert, inside one transaction": "insert, inside a transaction",
+        "update, inside one transaction": "update, inside a transaction",
         "one durable insert": "durable insert",
+        "one durable insert, blocking API": "durable insert, blocking API",
         "the same with 8 writers": "durable insert, 8 writers",
         "close, open and read": "close, open and read",
     }
