@@ -73,7 +73,7 @@ fn what_is_overwritten_or_came_and_went_takes_no_room() {
     }
     engine.write(vec![put(Keyspace::Data, 1, b"last")]).unwrap();
     let active = &engine.layers().active;
-    assert_eq!(active.entries(Keyspace::Data).count(), 10);
+    assert_eq!(active.entries(Keyspace::Data, &all()).count(), 10);
     assert!(active.versions(Keyspace::Data) <= 20, "{} versions of 10 keys", active.versions(Keyspace::Data));
     assert_eq!(active.versions(Keyspace::Lock), 0, "intents that came and went");
 }
