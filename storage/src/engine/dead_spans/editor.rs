@@ -22,6 +22,9 @@ const MAX_GROWTH: u64 = 4096;
 /// This cut of a batch reaches on to the next entry, so that a load into a gap does not cut once for each row. So does each one
 /// with twice the number of the last: rows that replace tombstones gain nothing by the seek.
 const FIRST_WIDE_CUT: usize = 4;
+/// After so many samples of a batch in a row that have found no run, only one in so many is tried, until one does. Each costs two
+/// seeks, and the entries of a secondary index are often deleted far apart.
+const FRUITLESS_SAMPLES: usize = 8;
 /// The least ticks of the clock between two reviews.
 const REVIEW_TICKS: u64 = 4096;
 /// The spans that one review counts again.
@@ -57,6 +60,8 @@ pub(in crate::engine) struct Editor<'a> {
     /// The number of puts that have met a span.
     cuts: usize,
     seeds: Vec<Vec<u8>>,
+    /// The seeds that were picked by chance.
+    samples: Vec<Vec<u8>>,
     /// Keys that no span covers or borders, around the last deletion that was looked up: the start and the end, both excluded.
     clear: (Key, Key),
 }
@@ -102,15 +107,8 @@ impl<'a> Editor<'a> {
     }
 
     fn holding(host: &'a dyn Host, upkeep: MutexGuard<'a, Upkeep>) -> Editor<'a> {
-        Editor {
-            host,
-            spans: host.dead_spans(),
-            upkeep,
-            cut: Vec::new(),
-            cuts: 0,
-            seeds: Vec::new(),
-            clear: Default::default(),
-        }
+        let (cut, cuts, seeds, samples, clear) = Default::default();
+        Editor { host, spans: host.dead_spans(), upkeep, cut, cuts, seeds, samples, clear }
     }
 
     /// Announces the writes of a batch, before it is visible.
@@ -140,9 +138,14 @@ impl<'a> Editor<'a> {
             self.before_load(&gap.unwrap_or_else(|| Span::point(key)));
             invariant!(self.spans.map.read().covering(key).is_none(), "a dead span hides a new value");
         }
-        let is_deletion = deletion_id(value).is_some();
-        if is_deletion && (self.upkeep.samples(self.spans.min_entries) || !is_clear && self.borders(key)) {
+        if deletion_id(value).is_none() {
+            return;
+        }
+        let is_sampled = self.upkeep.samples(self.spans.min_entries);
+        if !is_clear && self.borders(key) {
             self.seed(key.to_vec());
+        } else if is_sampled {
+            self.samples.push(key.to_vec());
         }
     }
 
@@ -174,7 +177,7 @@ impl<'a> Editor<'a> {
 
     /// Brings the spans up to date, once the announced writes are visible.
     pub(in crate::engine) fn finish(mut self) {
-        if self.cut.is_empty() && self.seeds.is_empty() {
+        if self.cut.is_empty() && self.seeds.is_empty() && self.samples.is_empty() {
             return;
         }
         // The writes have succeeded. A damaged table is reported by the engine itself.
@@ -186,7 +189,12 @@ impl<'a> Editor<'a> {
 
     fn update(&mut self) -> Result<(), Error> {
         self.cut.iter().try_for_each(|(whole, entries)| self.count_pieces(whole, *entries))?;
-        self.seeds.iter().try_for_each(|seed| self.grow(seed))?;
+        self.seeds.iter().try_for_each(|seed| self.grow(seed).map(drop))?;
+        let mut fruitless = 0;
+        for sample in &self.samples {
+            let is_tried = fruitless < FRUITLESS_SAMPLES || fruitless.is_multiple_of(FRUITLESS_SAMPLES);
+            fruitless = if is_tried && self.grow(sample)? { 0 } else { fruitless + 1 };
+        }
         let pause = REVIEW_TICKS.max(self.spans.map.read().count() as u64);
         if self.spans.clock() - self.upkeep.reviewed_at >= pause {
             self.review()?;
@@ -232,15 +240,15 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
-    /// Covers the dead entries around `seed`, if there are enough or they continue a span.
-    fn grow(&self, seed: &[u8]) -> Result<(), Error> {
+    /// Covers the dead entries around `seed`, if there are enough or they continue a span. Returns whether it is covered now.
+    fn grow(&self, seed: &[u8]) -> Result<bool, Error> {
         let DeadSpans { map, clock, min_entries, .. } = self.spans;
-        let Some(free) = self.uncovered_around(seed) else { return Ok(()) };
+        let Some(free) = self.uncovered_around(seed) else { return Ok(true) };
         let before = self.run(&Span::new(free.start.clone(), seed), true)?;
         let after = self.run(&Span::new(seed, free.end.clone()), false)?;
         let entries = before.entries + after.entries;
         if entries < *min_entries && before.stop.is_some() && after.stop.is_some() {
-            return Ok(());
+            return Ok(false);
         }
         let start = before.stop.map_or(free.start, |key| Span::point(&key).end);
         let end = after.stop.map_or(free.end, |key| key.to_vec());
@@ -249,7 +257,7 @@ impl<'a> Editor<'a> {
         let stamp = clock.fetch_add(entries, Ordering::AcqRel) + entries;
         map.insert(start.clone(), DeadSpan { end, greatest_id, entries, stamp });
         map.join_around(&start, stamp, *min_entries);
-        Ok(())
+        Ok(true)
     }
 
     /// The keys between the two spans that `key` lies between.

@@ -164,6 +164,14 @@ fn a_load_into_a_gap_cuts_a_few_times_and_leaves_the_tombstones_covered() {
 }
 
 #[test]
+fn a_long_run_behind_scattered_deletions_gets_its_span() {
+    let engine = MemoryEngine::new();
+    engine.write((0..12_000).map(row).collect()).unwrap();
+    engine.write((0..10_000).step_by(2).chain(10_000..11_999).map(|key| tombstone(key, 2)).collect()).unwrap();
+    assert_eq!(steps(&engine, 3), 10_002);
+}
+
+#[test]
 fn a_scan_keeps_the_rows_of_its_view() {
     let directory = tempfile::tempdir().unwrap();
     for engine in [&open(directory.path()) as &dyn Engine, &MemoryEngine::new()] {
