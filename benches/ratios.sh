@@ -216,14 +216,14 @@ if wanted values; then
     psql -q -v ON_ERROR_STOP=1 -f "$dir/values.sql" "$1"
     # Background work counts if it falls within a second: Quorate's ANALYZE mostly does, PostgreSQL's and its checkpoint mostly not.
     sleep 1
-    echo $((($(ticks_with_children "$2") - before) * 1000000000 / $(getconf CLK_TCK) / rows))
+    echo $((($(ticks_with_children "$2") - before) * 1000000000 / $(getconf CLK_TCK) / inserted))
   }
-  rows=200000
+  inserted=200000
   start_postgres_single
   start_quorate_single
   for url in "$pg_url" "$q_url"; do psql -q "$url" -c 'create table note (id bigint primary key, n bigint not null, body text not null)'; done
   for run in $(seq "$runs"); do
-    seq $((run * rows)) $(((run + 1) * rows - 1)) | awk -v q="'" '{
+    seq $((run * inserted)) $(((run + 1) * inserted - 1)) | awk -v q="'" '{
       printf "%s(%d, %d, %snote %d of many%s)%s", $1 % 1000 ? ", " : "insert into note values ", $1, $1 % 7, q, $1, q, $1 % 1000 == 999 ? ";\n" : ""
     }' >"$dir/values.sql"
     insert_values "$pg_url" "$(head -n 1 "$dir/pg-a/postmaster.pid")" >>"$dir/postgres.values"
