@@ -27,8 +27,8 @@ impl LsmEngine {
         self.flush_sealed(&self.flushing.lock(), false)
     }
 
-    /// Like [`LsmEngine::flush`]. One that a close waits for `may_divide` a large memtable between two threads. Others do not, since
-    /// the halves may be too small for the last level.
+    /// Like [`LsmEngine::flush`]. That of a persist, as by a close or after an image, `may_divide` a large memtable between two
+    /// threads. Others do not, since the halves may be too small for the last level.
     pub(super) fn flush_sealed(&self, _flushing: &MutexGuard<'_, ()>, may_divide: bool) -> Result<bool, Error> {
         self.check_alive()?;
         let layers = self.layers();
