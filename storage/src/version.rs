@@ -16,7 +16,7 @@
 //!                                   CheckedTopN
 //!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
 //!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks, LoadReports, Gaps, LocalCopies,
-//!                                   StorageIds
+//!                                   StorageIds, SharedSecret, StatisticsObjects, RowStamps
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -133,6 +133,12 @@ pub enum Feature {
     LocalCopies,
     /// Tables whose keys begin with another number than their OID, so that the partitions of a tenant lie together.
     StorageIds,
+    /// Nodes that join by proving a secret which the members share.
+    SharedSecret,
+    /// Descriptors of the objects that `CREATE STATISTICS` makes.
+    StatisticsObjects,
+    /// Tables whose rows store a stamp of the transaction that wrote them, which SQL reads as `xmin`.
+    RowStamps,
 }
 
 impl Feature {
@@ -181,7 +187,10 @@ impl Feature {
             | Feature::LoadReports
             | Feature::Gaps
             | Feature::LocalCopies
-            | Feature::StorageIds => 6,
+            | Feature::StorageIds
+            | Feature::SharedSecret
+            | Feature::StatisticsObjects
+            | Feature::RowStamps => 6,
         }
     }
 }
