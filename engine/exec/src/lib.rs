@@ -85,6 +85,7 @@ pub use eval::{Authority, Context, Effects, Env, Facts, Notice, SessionSequences
 pub use keys::ScanLayout;
 pub use locked_rows::LockedRows;
 pub use memory::{MemoryCharge, QueryMemory, SessionMemory};
+pub use operator::{Cell, RowReader, UndecodedRows};
 pub use point::{PointOutcome, PointRun};
 pub use program::{Program, Step};
 pub use pushdown::RowReduce;

@@ -3,7 +3,7 @@
 use crate::Row;
 use crate::dml;
 use crate::eval::{Calls, Context, Env, abandon, nesting};
-use crate::operator::{Operator, Spool, give_way, run_init};
+use crate::operator::{Operator, Spool, UndecodedRows, give_way, run_init};
 use crate::point::PointRun;
 use crate::program::Program;
 use crate::sequence;
@@ -35,6 +35,7 @@ pub struct Run {
     started: bool,
     /// Whether it first tries to do without its operators.
     is_point: bool,
+    spares_decoding: bool,
     changed: u64,
     returned: u64,
 }
@@ -54,6 +55,7 @@ impl Run {
             ctes,
             operator: None,
             started: false,
+            spares_decoding: false,
             changed: 0,
             returned: 0,
         }
@@ -62,6 +64,18 @@ impl Run {
     /// Declares that a [`PointRun`] has declined the statement, which spares it a second try.
     pub fn skip_point(&mut self) {
         self.is_point = false;
+    }
+
+    /// Declares that the caller asks for [`Run::take_undecoded`] at the end.
+    pub fn spare_decoding(&mut self) {
+        self.spares_decoding = matches!(self.program.plan.body, PlanBody::Query(_));
+    }
+
+    /// The result of a query that has ended without a batch, if it has left one undecoded.
+    pub fn take_undecoded(&mut self) -> Option<UndecodedRows> {
+        let rows = self.operator.as_mut()?.take_undecoded()?;
+        self.returned = rows.count() as u64;
+        Some(rows)
     }
 
     /// Ends the execution, and returns its environment, [cleared](Env::clear) for another.
@@ -173,7 +187,7 @@ impl Run {
                 return Ok(outcome);
             }
         }
-        let Run { program, env, ctes, operator, started, changed, returned, .. } = self;
+        let Run { program, env, ctes, operator, started, spares_decoding, changed, returned, .. } = self;
         let program: &Program = program;
         let mut context = Context { txn, client, env, ctes, program };
         if !*started {
@@ -183,7 +197,10 @@ impl Run {
             }
             run_init(&mut context).await?;
             if let (PlanBody::Query(_) | PlanBody::CopyTo(_), Some(source)) = (&program.plan.body, &program.source) {
-                *operator = Some(Operator::new(source));
+                let root = operator.insert(Operator::new(source));
+                if *spares_decoding {
+                    root.spare_decoding();
+                }
             } else {
                 let (count, rows) = dml::run(&mut context).await?;
                 *changed = count;

@@ -60,7 +60,7 @@ pub trait FromRow: Sized {
     /// Like [`FromRow::from_row`], without a [`Row`] being made.
     #[doc(hidden)]
     fn from_fields(fields: Fields<'_>, map: &ColumnMap) -> Result<Self> {
-        Self::from_row(fields.into_row(), map)
+        Self::from_row(fields.into_row()?, map)
     }
 }
 

@@ -22,6 +22,12 @@ pub trait FromValue: Sized {
         Self::from_value(value)
     }
 
+    /// Like [`FromValue::from_column`], of a text that is still where it is stored.
+    #[doc(hidden)]
+    fn from_text(text: &str, ty: &Type, context: Option<&TypeContext>) -> Option<Self> {
+        Self::from_column(Value::Text(Text::new(text)), ty, context)
+    }
+
     /// Reads `bytea` as a vector. It is a method of the element so that `u8` can differ.
     #[doc(hidden)]
     fn vec_from_bytea(_bytes: &[u8]) -> Option<Vec<Self>> {
@@ -74,6 +80,10 @@ impl<T: FromValue> FromValue for Option<T> {
 
     fn from_column(value: Value, ty: &Type, context: Option<&TypeContext>) -> Option<Option<T>> {
         if value.is_null() { Some(None) } else { T::from_column(value, ty, context).map(Some) }
+    }
+
+    fn from_text(text: &str, ty: &Type, context: Option<&TypeContext>) -> Option<Option<T>> {
+        T::from_text(text, ty, context).map(Some)
     }
 
     fn full_type_name() -> String {
@@ -168,6 +178,11 @@ impl FromValue for String {
         let mut text = String::new();
         value.write_text(ty, context.unwrap_or(&TypeContext::default()), &mut text);
         Some(text)
+    }
+
+    #[inline]
+    fn from_text(text: &str, _: &Type, _: Option<&TypeContext>) -> Option<String> {
+        Some(text.to_owned())
     }
 }
 

@@ -362,7 +362,8 @@ impl Inner {
     /// Takes the result of an execution that is over.
     fn take_outcome(&self, execution: &mut Execution, outcome: &mut Outcome) -> Result<()> {
         self.describe_outcome(execution, outcome);
-        if execution.columns().is_some() {
+        outcome.undecoded = execution.take_undecoded();
+        if execution.columns().is_some() && outcome.undecoded.is_none() {
             outcome.rows = self.session.fetch_ready(execution, 0)?.rows;
         }
         Ok(())

@@ -1,6 +1,6 @@
 //! The whole result of a call, and its rows as Rust values.
 //!
-//! The rows stay SQL values until the statement has ended, for two reasons. An attempt that is repeated must show the caller nothing.
+//! The rows stay stored bytes or SQL values until the statement has ended, for two reasons. An attempt that is repeated must show the caller nothing.
 //! And a future that held the caller's type across a wait would be `Send` only if that type is.
 
 use super::from_row::FromRow;
@@ -8,6 +8,7 @@ use super::row::{Fields, TextContext};
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::{ColumnDesc, Row};
 use crate::sql::types::Value;
+use quorate_exec::UndecodedRows;
 use std::sync::Arc;
 
 /// Everything that a statement returned.
@@ -20,6 +21,8 @@ pub(super) struct Outcome {
     /// The values of each batch before the last, row after row. The next batch is built in the memory of their rows.
     earlier: Vec<Vec<Value>>,
     pub(super) rows: Vec<Row>,
+    /// All rows, in place of the others.
+    pub(super) undecoded: Option<UndecodedRows>,
 }
 
 impl Outcome {
@@ -39,7 +42,7 @@ impl Outcome {
 
     /// Drops the result. A lone row leaves its room, which the next call hands to the session.
     pub(super) fn clear(&mut self) {
-        (self.columns, self.context) = (None, None);
+        (self.columns, self.context, self.undecoded) = (None, None, None);
         self.earlier.clear();
         match &mut self.rows[..] {
             [only] => only.clear(),
@@ -52,6 +55,9 @@ impl Outcome {
     }
 
     fn len(&self) -> usize {
+        if let Some(rows) = &self.undecoded {
+            return rows.count();
+        }
         self.rows.len() + self.earlier.iter().map(|values| values.len() / self.width()).sum::<usize>()
     }
 
@@ -84,6 +90,13 @@ impl Outcome {
     fn each<T: FromRow>(&mut self, mut take: impl FnMut(T)) -> Result<()> {
         let columns = self.columns.as_ref().ok_or_else(no_rows_at_all)?;
         let (map, context) = (T::resolve(columns)?, &self.context);
+        if let Some(rows) = &self.undecoded {
+            let mut reader = rows.reader();
+            while reader.advance()? {
+                take(T::from_fields(Fields::undecoded(columns, &reader, context), &map)?);
+            }
+            return Ok(());
+        }
         let mut read = |row: &mut Row| T::from_fields(Fields::new(columns, row, context), &map).map(&mut take);
         let mut row = Row::new();
         for mut values in self.earlier.drain(..).map(Vec::into_iter) {

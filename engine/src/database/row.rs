@@ -4,6 +4,7 @@ use super::from_value::{FromValue, describe};
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::ColumnDesc;
 use crate::sql::types::{TypeContext, Value};
+use quorate_exec::{Cell, RowReader};
 use std::sync::Arc;
 
 /// Maximum characters of a value that an error shows.
@@ -63,7 +64,7 @@ impl Row {
     /// # Errors
     /// [`ErrorKind::Decode`] if there is no such column or its value is not a `T`.
     pub fn get<T: FromValue>(&self, index: impl ColumnIndex) -> Result<T> {
-        let at = find(&index, &self.columns, &self.values)?;
+        let at = find(&index, &self.columns, self.values.len())?;
         decode(&self.values[at], &self.columns[at], self.context.as_deref())
     }
 
@@ -99,8 +100,14 @@ impl Row {
 #[derive(Debug)]
 pub struct Fields<'a> {
     columns: &'a Arc<[ColumnDesc]>,
-    values: &'a mut Vec<Value>,
+    source: Source<'a>,
     context: &'a TextContext,
+}
+
+#[derive(Debug)]
+enum Source<'a> {
+    Values(&'a mut Vec<Value>),
+    Stored(&'a RowReader<'a>),
 }
 
 impl<'a> Fields<'a> {
@@ -110,7 +117,17 @@ impl<'a> Fields<'a> {
         values: &'a mut Vec<Value>,
         context: &'a TextContext,
     ) -> Fields<'a> {
-        Fields { columns, values, context }
+        Fields { columns, source: Source::Values(values), context }
+    }
+
+    /// The row at which a reader stands.
+    #[inline]
+    pub(super) fn undecoded(
+        columns: &'a Arc<[ColumnDesc]>,
+        reader: &'a RowReader<'a>,
+        context: &'a TextContext,
+    ) -> Fields<'a> {
+        Fields { columns, source: Source::Stored(reader), context }
     }
 
     /// As [`Row::take`].
@@ -119,18 +136,40 @@ impl<'a> Fields<'a> {
     /// As [`Row::get`].
     #[inline]
     pub fn take<T: FromValue>(&mut self, index: impl ColumnIndex) -> Result<T> {
-        let at = find(&index, self.columns, self.values)?;
-        decode(&std::mem::take(&mut self.values[at]), &self.columns[at], self.context.as_deref())
+        let (columns, context) = (&self.columns[..], self.context.as_deref());
+        match &mut self.source {
+            Source::Values(values) => {
+                let at = find(&index, columns, values.len())?;
+                decode(&std::mem::take(&mut values[at]), &columns[at], context)
+            }
+            Source::Stored(reader) => {
+                let at = find(&index, columns, columns.len())?;
+                let read = match reader.cell(at)? {
+                    Cell::Text(text) => T::from_text(text, &columns[at].ty, context),
+                    Cell::Value(value) => T::from_column(value, &columns[at].ty, context),
+                };
+                match read {
+                    Some(read) => Ok(read),
+                    None => Err(misfit(&reader.cell(at)?.into(), &columns[at], context, &T::full_type_name())),
+                }
+            }
+        }
     }
 
-    pub(super) fn into_row(self) -> Row {
-        Row::new(self.columns.clone(), std::mem::take(self.values), self.context.clone())
+    pub(super) fn into_row(self) -> Result<Row> {
+        let values = match self.source {
+            Source::Values(values) => std::mem::take(values),
+            Source::Stored(reader) => {
+                (0..self.columns.len()).map(|at| reader.cell(at).map(Value::from)).collect::<Result<_>>()?
+            }
+        };
+        Ok(Row::new(self.columns.clone(), values, self.context.clone()))
     }
 }
 
 #[inline]
-fn find(index: &impl ColumnIndex, columns: &[ColumnDesc], values: &[Value]) -> Result<usize> {
-    index.position(columns).filter(|at| *at < values.len()).ok_or_else(|| no_column(&index.shown(), columns))
+fn find(index: &impl ColumnIndex, columns: &[ColumnDesc], width: usize) -> Result<usize> {
+    index.position(columns).filter(|at| *at < width).ok_or_else(|| no_column(&index.shown(), columns))
 }
 
 #[inline]

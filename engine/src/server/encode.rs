@@ -5,6 +5,8 @@ use super::frontend::{Format, Formats};
 use super::output::Output;
 use crate::session::{ColumnDesc, Declared, column_type};
 use pgwire::messages::data::MESSAGE_TYPE_BYTE_DATA_ROW;
+use quorate_exec::{Cell, UndecodedRows};
+use quorate_types::error::Result;
 use quorate_types::{Type, TypeContext, Value};
 
 impl Output {
@@ -26,6 +28,33 @@ impl Output {
         if self.untranslatable.is_some() {
             self.buffer.truncate(at - 1);
         }
+    }
+
+    /// Like [`Output::data_row`], for all rows of a result. They are one page of a scan, which bounds the buffer.
+    pub(super) fn undecoded_rows(
+        &mut self,
+        rows: &UndecodedRows,
+        columns: &[ColumnDesc],
+        formats: &Formats,
+        ctx: &TypeContext,
+    ) -> Result<()> {
+        let mut reader = rows.reader();
+        while reader.advance()? {
+            let at = self.begin(MESSAGE_TYPE_BYTE_DATA_ROW);
+            self.put_u16(columns.len());
+            let written = columns.iter().enumerate().try_for_each(|(index, column)| {
+                match reader.cell(index)? {
+                    Cell::Text(text) => self.sized(text),
+                    Cell::Value(value) => {
+                        self.value(&value, &column_type(column, &None, index), formats.get(index), ctx)
+                    }
+                }
+                self.check_row()
+            });
+            self.finish(at);
+            written.inspect_err(|_| self.buffer.truncate(at - 1))?;
+        }
+        Ok(())
     }
 
     /// Writes a value, preceded by its length.

@@ -368,6 +368,16 @@ impl Connection {
         let Some(columns) = execution.columns().cloned() else { return Ok(Ok((0, true))) };
         let own = rows.statement.rows_need_context.then(|| self.session.type_context());
         self.plain.style = self.session.text_style();
+        if rows.max_rows == 0
+            && let Some(all) = execution.take_undecoded()
+        {
+            let context = own.as_ref().unwrap_or(&self.plain);
+            let mut written = self.output.undecoded_rows(&all, &columns, rows.formats, context);
+            if written.is_ok() && self.output.is_full() {
+                written = self.output.relieve().await?;
+            }
+            return Ok(written.map(|()| (all.count(), true)));
+        }
         let mut sent = 0;
         loop {
             let wanted = if rows.max_rows == 0 { BATCH_ROWS } else { (rows.max_rows - sent).min(BATCH_ROWS) };

@@ -10,6 +10,7 @@ use crate::error::{Error, SqlState};
 use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, Declared, Notice, ResultSink, Row};
 use crate::sql::types::TypeContext;
 use async_trait::async_trait;
+use quorate_exec::UndecodedRows;
 use quorate_net::runtime::boxed;
 use std::sync::Arc;
 
@@ -158,6 +159,16 @@ impl ResultSink for Sink<'_> {
                 let flow = self.output.relieve().await;
                 self.check(flow)??;
             }
+        }
+        Ok(())
+    }
+
+    async fn undecoded_rows(&mut self, rows: UndecodedRows) -> Result<(), Error> {
+        let columns = self.columns.as_ref().ok_or_else(|| Error::internal("rows came before their columns"))?;
+        self.output.undecoded_rows(&rows, columns, &TEXT, &self.context)?;
+        if self.output.is_full() {
+            let flow = self.output.relieve().await;
+            self.check(flow)??;
         }
         Ok(())
     }

@@ -57,6 +57,7 @@ pub use join::hash::{Hashed, Table, table};
 pub use scan::ScanOperator;
 pub use scan::reduced::{Evaluation, next_piece};
 pub use scan::single::{KeyRead, allows_row, read_key};
+pub use scan::undecoded::{Cell, RowReader, UndecodedRows};
 pub use scan::uses::adapt_scans;
 pub use sort::{SORTED, compare_keys, sorted};
 pub use spool::Spool;
@@ -219,6 +220,18 @@ impl Operator {
             State::Apply(apply) => apply.expect(rows),
             _ => {}
         });
+    }
+
+    /// Tells an operator that has not started that the caller looks at [`Operator::take_undecoded`] after the last batch.
+    pub fn spare_decoding(&mut self) {
+        if let State::Scan(scan) = &mut self.state {
+            scan.spare_decoding();
+        }
+    }
+
+    /// The whole result of an operator that has ended without a batch, if it has left one undecoded.
+    pub fn take_undecoded(&mut self) -> Option<UndecodedRows> {
+        if let State::Scan(scan) = &mut self.state { scan.take_undecoded() } else { None }
     }
 
     /// All remaining rows, charged to `memory`.

@@ -216,3 +216,27 @@ async fn a_loop_of_reads_by_key_lets_other_tasks_run() {
     task.await.unwrap();
     db.close().await.unwrap();
 }
+
+#[tokio::test]
+async fn a_short_result_is_read_from_its_stored_form() {
+    const BY_SHELF: &str = "SELECT name, id, late FROM item WHERE shelf = $1";
+    let db = Database::in_memory().await.unwrap();
+    let schema = "CREATE TABLE item (id int PRIMARY KEY, shelf int, name text); CREATE INDEX ON item (shelf);
+        INSERT INTO item VALUES (1, 1, 'a name that is too long to lie inline'), (2, 1, NULL), (3, 2, repeat('x', 300000));
+        ALTER TABLE item ADD late varchar DEFAULT 'old'";
+    db.batch(schema).await.unwrap();
+    let rows = db.query_all::<(Option<String>, i64, String)>(BY_SHELF, (1,)).await.unwrap();
+    let name = "a name that is too long to lie inline".to_owned();
+    assert_eq!(rows, [(Some(name.clone()), 1, "old".to_owned()), (None, 2, "old".to_owned())]);
+    let whole = db.query_all::<Row>(BY_SHELF, (1,)).await.unwrap();
+    assert_eq!(
+        (whole[0].get::<String>("name").unwrap(), whole[1].get::<String>("id").unwrap()),
+        (name, "2".to_owned())
+    );
+    let misfit = db.query_all::<(i64, i64, String)>(BY_SHELF, (1,)).await.unwrap_err();
+    assert_eq!(misfit.detail(), Some("The value is \"a name that is too long to lie inline\"."));
+    assert_eq!(db.query_one::<Row>(BY_SHELF, (1,)).await.unwrap_err().kind(), ErrorKind::TooManyRows);
+    // A large value lies apart from its row.
+    assert_eq!(db.query_one::<(String, i32, String)>(BY_SHELF, (2,)).await.unwrap().0.len(), 300_000);
+    db.close().await.unwrap();
+}

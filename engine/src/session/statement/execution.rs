@@ -16,7 +16,7 @@ use crate::session::transaction::retry_hint::with_retry_hint;
 use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Declared, Fetch, Row, Session};
 use crate::sql::types::Value;
 use futures::future::{BoxFuture, Either, Ready, ready};
-use quorate_exec::{MemoryCharge, Outcome, Run};
+use quorate_exec::{MemoryCharge, Outcome, Run, UndecodedRows};
 use quorate_net::runtime::boxed;
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::{Plan, PlanBody};
@@ -49,6 +49,8 @@ pub struct Execution {
     pub(crate) declared: Declared,
     tag: CommandTag,
     ready: VecDeque<Row>,
+    /// All rows, in place of `ready`, until the first fetch.
+    undecoded: Option<UndecodedRows>,
     /// Memory for `ready`, where that holds more than one batch.
     memory: Option<Box<MemoryCharge>>,
     /// More rows follow, from this stream of the session.
@@ -66,6 +68,7 @@ impl Execution {
             declared: None,
             tag,
             ready: VecDeque::new(),
+            undecoded: None,
             memory: None,
             stream: None,
             mode: ExecuteMode::Autocommit,
@@ -93,6 +96,11 @@ impl Execution {
     /// The number of rows that are computed and not fetched.
     pub(super) fn ready_rows(&self) -> usize {
         self.ready.len()
+    }
+
+    /// Takes all rows, if they are still in their stored form. No fetch is needed then.
+    pub(crate) fn take_undecoded(&mut self) -> Option<UndecodedRows> {
+        self.undecoded.take()
     }
 
     /// Whether the session has nothing left to do for it.
@@ -135,6 +143,8 @@ impl Execution {
 pub(in crate::session) enum Attempted {
     /// All rows (or none), and the tag.
     Finished(CommandTag, Vec<Row>),
+    /// All rows in their stored form, and the tag.
+    Undecoded(CommandTag, UndecodedRows),
     /// The first rows; more follow.
     Streaming(Box<Run>, Vec<Row>),
     /// COPY FROM STDIN wants data.
@@ -256,6 +266,9 @@ impl Session {
         if has_declined {
             run.skip_point();
         }
+        if planned.declared.is_none() {
+            run.spare_decoding();
+        }
         let mut rows = Vec::new();
         let mut bytes = 0;
         while rows.len() < FIRST_ROWS && bytes < PART_BYTES {
@@ -280,10 +293,13 @@ impl Session {
         Ok(Attempted::Streaming(Box::new(run), rows))
     }
 
-    fn end_run(&mut self, run: Run, rows: Vec<Row>) -> Attempted {
-        let tag = tag_of(&run);
+    fn end_run(&mut self, mut run: Run, rows: Vec<Row>) -> Attempted {
+        let (undecoded, tag) = (run.take_undecoded(), tag_of(&run));
         self.environment.keep(run.into_env());
-        Attempted::Finished(tag, rows)
+        match undecoded {
+            Some(rows) => Attempted::Undecoded(tag, rows),
+            None => Attempted::Finished(tag, rows),
+        }
     }
 
     /// Pulls the next rows of a run in the open transaction, and applies the side effects of evaluation.
@@ -302,6 +318,7 @@ impl Session {
         let columns = planned.columns.clone();
         let mut execution = match attempted {
             Attempted::Finished(tag, rows) => Execution::with_rows(tag, columns, rows),
+            Attempted::Undecoded(tag, rows) => Execution { columns, undecoded: Some(rows), ..Execution::done(tag) },
             Attempted::Explained(explained) => {
                 let rows = self.explain_rows(*explained, mode == ExecuteMode::Autocommit);
                 Execution::with_rows(CommandTag::new("EXPLAIN"), columns, rows)
@@ -343,6 +360,9 @@ impl Session {
 
     /// Like `fetch`, of the rows that are already computed. For an execution that [is over](Execution::is_over) these are all.
     pub(crate) fn fetch_ready(&self, execution: &mut Execution, max_rows: usize) -> Result<Fetch, Error> {
+        if let Some(rows) = execution.take_undecoded() {
+            execution.ready = rows.decode()?.into();
+        }
         let mut rows: Vec<Row> = if max_rows == 0 || max_rows >= execution.ready.len() {
             std::mem::take(&mut execution.ready).into()
         } else {

@@ -184,6 +184,9 @@ impl Session {
             let context = self.type_context();
             sink.declare(execution.declared.as_ref());
             sink.columns(&columns, &context).await?;
+            if let Some(rows) = execution.take_undecoded() {
+                sink.undecoded_rows(rows).await?;
+            }
             loop {
                 let fetch = self.fetch(&mut execution, 0).await?;
                 if !fetch.rows.is_empty() {

@@ -36,6 +36,20 @@ pub fn rows_now(
     Ok(rows)
 }
 
+/// Like [`rows_now`], for the entries of any index.
+pub fn stored_rows(
+    scan: &Scan,
+    layout: &ScanLayout,
+    entries: &mut Entries,
+    context: &mut Context<'_>,
+) -> Result<Option<Vec<Bytes>>> {
+    if layout.is_primary {
+        return Ok(Some(entries.map(|(_, row)| row).collect()));
+    }
+    let rows = rows_now(scan, layout, entries, context)?;
+    rows.map(|rows| rows.into_iter().map(|row| row.ok_or_else(entry_without_row)).collect()).transpose()
+}
+
 pub fn entry_without_row() -> Error {
     Error::new(SqlState::DATA_CORRUPTED, "an index entry has no row")
 }

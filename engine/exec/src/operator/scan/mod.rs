@@ -11,7 +11,7 @@
 //!   nearest             cells, then get_part      the rows that a vector index names (nearest.rs, an operator of its own)
 //! ```
 //! A page and a part are bounded in bytes. The rows of one come out before the next is read. Values that the plan hardly
-//! uses are not parsed, or not fetched (uses.rs, sieve.rs).
+//! uses are not parsed, or not fetched (uses.rs, sieve.rs). A short result may stay undecoded for the client (undecoded.rs).
 //!
 //! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
 //! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
@@ -28,6 +28,7 @@ mod sieve;
 pub(super) mod single;
 mod skip;
 mod spans;
+pub(super) mod undecoded;
 pub(super) mod uses;
 
 use super::lock::on_demand;
@@ -44,13 +45,14 @@ use quorate_planner::plan::fragment::Grouping;
 use quorate_planner::plan::{Expr, IndexSpan, Lock, Scan};
 use quorate_storage::Span;
 use quorate_txn::{Columns, LockMode, LockWait, Reliance};
-use quorate_types::Value;
 use quorate_types::budget::Budget;
 use quorate_types::error::Result;
+use quorate_types::{Value, row};
 use reduced::{Evaluation, ScanOutput};
 use spans::{read_spans, with_calls_made};
 use std::collections::VecDeque;
 use std::sync::Arc;
+use undecoded::UndecodedRows;
 
 /// Entries of the first page of a scan without limit; at least doubled from page to page.
 const FIRST_PAGE: u64 = 256;
@@ -89,6 +91,8 @@ pub struct ScanOperator {
     skipping: skip::Skipping,
     /// The search of inverted indexes, if it narrows the scan.
     matches: Option<Box<Matches>>,
+    /// The place for a result of one page, if the caller takes that undecoded.
+    undecoded: Option<Vec<Bytes>>,
 }
 
 /// Converts a plan's lock to that of the transaction layer.
@@ -115,7 +119,21 @@ impl ScanOperator {
             evaluation: Evaluation::Gateway(0),
             skipping: Default::default(),
             matches: None,
+            undecoded: None,
         }
+    }
+
+    /// See `Operator::spare_decoding`.
+    pub fn spare_decoding(&mut self) {
+        if matches!(&self.tree.step, Step::Scan(scan, layout) if undecoded::applies(scan, layout)) {
+            self.undecoded = Some(Vec::new());
+        }
+    }
+
+    /// See `Operator::take_undecoded`.
+    pub fn take_undecoded(&mut self) -> Option<UndecodedRows> {
+        let rows = self.undecoded.take().filter(|rows| !rows.is_empty())?;
+        Some(UndecodedRows::new(self.tree.clone(), rows))
     }
 
     /// See `Operator::expect`.
@@ -312,7 +330,25 @@ impl ScanOperator {
             return page.pairs.iter().map(|(key, _)| layout.decode_entry(parts, key, &[])).collect();
         }
         self.entries = page.pairs.into_iter();
+        if self.undecoded.is_some()
+            && self.returned == 0
+            && let Some(stored) = fetch::stored_rows(scan, layout, &mut self.entries, context)?
+        {
+            return self.keep_or_decode(layout, stored);
+        }
         self.take_entries(scan, layout, context).await
+    }
+
+    /// Keeps the first stored rows and ends the scan, if they are its whole result. Otherwise decodes them.
+    fn keep_or_decode(&mut self, layout: &ScanLayout, mut stored: Vec<Bytes>) -> Result<Vec<Row>> {
+        let left = self.left.map_or(usize::MAX, |left| left as usize);
+        let is_whole = stored.len() >= left || self.spans.is_empty() && self.entries.len() == 0;
+        if !is_whole || !stored.iter().all(|it| row::is_plain(it)) {
+            return stored.iter().map(|it| layout.decode_row(it)).collect();
+        }
+        stored.truncate(left);
+        (self.undecoded, self.left) = (Some(stored), Some(0));
+        Ok(Vec::new())
     }
 
     /// Cuts `span` after the transaction's first write in it, and leaves the rest for the next page. A range counts its limit in

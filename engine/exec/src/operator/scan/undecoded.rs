@@ -1,0 +1,123 @@
+//! A short result that stays in its stored form until the caller reads it, so that each value goes straight into the caller's type or
+//! the wire's buffer.
+//!
+//! It serves a query that is one scan without a filter or a lock, and whose first page is its last. The rows borrow the engine's
+//! blocks, so a caller that keeps them decodes them first.
+
+use crate::Row;
+use crate::keys::ScanLayout;
+use crate::program::{Step, Tree};
+use bytes::Bytes;
+use quorate_planner::plan::Scan;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::{Field, locate_fields};
+use quorate_types::{Text, Type, Value};
+use smallvec::{SmallVec, smallvec};
+use std::sync::Arc;
+
+/// The number of columns up to which a reader allocates nothing.
+const INLINE_COLUMNS: usize = 16;
+
+/// Whether the values of a scan's rows come out as they are stored.
+pub(super) fn applies(scan: &Scan, layout: &ScanLayout) -> bool {
+    let is_plain = scan.filter.is_none() && scan.lock.is_none() && scan.search.is_none() && !scan.skips_locked();
+    is_plain && layout.covering.is_none() && layout.unparsed.is_none() && layout.partial.is_none()
+}
+
+/// All rows of a result, none of which has large values.
+#[derive(Debug)]
+pub struct UndecodedRows {
+    scan: Arc<Tree>,
+    rows: Vec<Bytes>,
+}
+
+/// One value of a row.
+#[derive(Debug)]
+pub enum Cell<'r> {
+    /// A `text` or `varchar`, where it is stored.
+    Text(&'r str),
+    Value(Value),
+}
+
+impl From<Cell<'_>> for Value {
+    fn from(cell: Cell<'_>) -> Value {
+        match cell {
+            Cell::Text(text) => Value::Text(Text::new(text)),
+            Cell::Value(value) => value,
+        }
+    }
+}
+
+impl UndecodedRows {
+    pub(super) fn new(scan: Arc<Tree>, rows: Vec<Bytes>) -> UndecodedRows {
+        UndecodedRows { scan, rows }
+    }
+
+    pub fn count(&self) -> usize {
+        self.rows.len()
+    }
+
+    fn layout(&self) -> &ScanLayout {
+        let Step::Scan(_, layout) = &self.scan.step else { unreachable!("only a scan leaves rows undecoded") };
+        layout
+    }
+
+    /// The rows as SQL values; XX001 if one is damaged.
+    pub fn decode(&self) -> Result<Vec<Row>> {
+        self.rows.iter().map(|row| self.layout().decode_row(row)).collect()
+    }
+
+    /// A reader that stands before the first row.
+    pub fn reader(&self) -> RowReader<'_> {
+        let layout = self.layout();
+        let mut ranks = smallvec![0; layout.width];
+        for (rank, (_, slot, _)) in layout.row_columns.iter().enumerate() {
+            ranks[*slot] = rank;
+        }
+        RowReader { layout, rest: self.rows.iter(), row: &[], fields: smallvec![Field::ABSENT; layout.width], ranks }
+    }
+}
+
+/// A cursor over [`UndecodedRows`].
+#[derive(Debug)]
+pub struct RowReader<'r> {
+    layout: &'r ScanLayout,
+    rest: std::slice::Iter<'r, Bytes>,
+    row: &'r [u8],
+    /// The places of the columns in `row`, in the order of their ids.
+    fields: SmallVec<[Field; INLINE_COLUMNS]>,
+    /// For each column of the result, its position in `fields`.
+    ranks: SmallVec<[usize; INLINE_COLUMNS]>,
+}
+
+impl<'r> RowReader<'r> {
+    /// Moves to the next row, and returns whether there is one; XX001 if it is damaged.
+    pub fn advance(&mut self) -> Result<bool> {
+        let Some(row) = self.rest.next() else { return Ok(false) };
+        self.row = row;
+        self.fields.fill(Field::ABSENT);
+        locate_fields(row, 0, self.layout.used.as_deref().unwrap_or_default(), &mut self.fields).ok_or_else(damaged)?;
+        Ok(true)
+    }
+
+    /// The value of the present row in a column of the result; XX001 if it is damaged.
+    #[inline]
+    pub fn cell(&self, slot: usize) -> Result<Cell<'r>> {
+        let rank = self.ranks[slot];
+        let (field, (.., ty)) = (self.fields[rank], &self.layout.row_columns[rank]);
+        if field == Field::ABSENT {
+            let default = self.layout.defaults.iter().find(|(own, _)| *own == slot);
+            return Ok(Cell::Value(default.map_or(Value::Null, |(_, value)| value.clone())));
+        }
+        match field.bytes(self.row) {
+            Some(bytes) if matches!(ty, Type::Text | Type::Varchar(_)) => {
+                std::str::from_utf8(bytes).map(Cell::Text).map_err(|_| damaged())
+            }
+            _ => field.value(self.row, ty).map(Cell::Value),
+        }
+    }
+}
+
+fn damaged() -> Error {
+    Error::new(SqlState::DATA_CORRUPTED, "a stored row is damaged")
+}
