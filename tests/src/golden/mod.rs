@@ -35,8 +35,9 @@ use std::collections::btree_map::{BTreeMap, Entry};
 use std::path::Path;
 use tokio_postgres::Config;
 
-/// Settings that only tune how Quorate runs a statement. PostgreSQL gets them with a prefix, as custom settings without effect.
-const OWN_SETTINGS: [&str; 4] = ["column_batch_rows", "operator_memory", "optimizer_rules_off", "scan_page_rows"];
+/// Settings that only tune how Quorate runs a statement, or switch on what PostgreSQL always does. PostgreSQL gets them with a prefix, as custom settings without effect.
+const OWN_SETTINGS: [&str; 5] =
+    ["column_batch_rows", "default_with_xmin", "operator_memory", "optimizer_rules_off", "scan_page_rows"];
 
 /// Makes the defaults of PostgreSQL those of Quorate.
 const POSTGRES_SETTINGS: [&str; 4] =

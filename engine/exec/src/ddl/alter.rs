@@ -7,7 +7,7 @@ use super::constraint::contains_null;
 use super::writer::Writer;
 use super::{constraint, create, definition, drop, object, owner, publication};
 use crate::Row;
-use crate::dml::{TableLayout, check_children, check_parents, refuse_newer_values};
+use crate::dml::{TableLayout, check_children, check_parents, refuse_newer_values, stamp_of};
 use crate::eval::Context;
 use crate::sequence::SequenceState;
 use quorate_planner::catalog::acl::ObjectClass;
@@ -95,6 +95,7 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
                 let view = Some(definition::settled_view(writer, view).await?);
                 writer.put_table(Table { view, ..writer.table(id)?.as_ref().clone() }).await?;
             }
+            AlterAction::SetStamps(is_wanted) => Box::pin(super::row_stamp::set(writer, id, *is_wanted)).await?,
             AlterAction::SetOwner(spec) => owner::set(writer, (ObjectClass::Table, id.0), spec).await?,
             AlterAction::Validate { name, condition } => {
                 constraint::validate(writer, id, name, condition.as_ref()).await?;
@@ -342,7 +343,7 @@ pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &N
     table.primary = create::new_index(writer, index).await?;
     publication::before_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
-    let hidden = table.columns.iter().position(|column| column.hidden);
+    let hidden = table.rowid_place();
     if let Some(hidden) = hidden {
         table.columns.remove(hidden);
     }
@@ -433,6 +434,9 @@ async fn convert_rows(
     let mut conversion = writer.begin_conversion([&old, &new], convert.values.iter().map(|(id, _)| *id).collect());
     while let Some(page) = rows.next(writer).await? {
         let mut changes: Vec<(Row, Row)> = page.into_iter().map(|row| (row.clone(), row)).collect();
+        if let Some(stamp) = new.stamp {
+            changes.iter_mut().for_each(|(_, converted)| converted[stamp] = stamp_of(writer.context.txn));
+        }
         // USING is the statement's own expression; generated columns and checks are the owner's.
         convert_columns(writer.context, &table, &given, &mut changes).await?;
         let mut owner = writer.as_owner(ObjectClass::Table, id.0)?;

@@ -78,6 +78,10 @@ pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Re
         table.columns[*place].default = Some(default);
     }
     add_copied(writer, &mut table, &create.copied).await?;
+    let is_default = || create.view.is_none() && writer.context.env.settings.get("default_with_xmin") == Some("on");
+    if create.has_stamps.unwrap_or_else(is_default) {
+        super::row_stamp::add(writer, &mut table)?;
+    }
     writer.put_table(table).await?;
     for key in &create.foreign_keys {
         constraint::add_foreign_key(writer, id, key, true).await?;
@@ -88,7 +92,7 @@ pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Re
 /// Gives a new table the indexes and comments that LIKE has copied.
 async fn add_copied(writer: &mut Writer<'_, '_>, table: &mut Table, copied: &Copied) -> Result<()> {
     if let Some(primary) = &copied.primary {
-        table.columns.retain(|column| !column.hidden);
+        table.columns.retain(|column| !column.is_rowid());
         table.primary = Index { id: table.primary.id, ..for_cluster(writer.context.client, primary) };
     }
     for index in &copied.indexes {

@@ -53,6 +53,7 @@ mod refresh;
 mod resolve;
 mod role;
 mod routine;
+mod row_stamp;
 mod schema_elements;
 mod split;
 mod temporary;

@@ -66,6 +66,7 @@ impl Usage {
             locks_changed_keys: _,
         } = rules;
         self.assigns(generated);
+        self.set.extend(table.stamp_place());
         let mut placing = BTreeSet::from_iter(table.key_places(&table.primary));
         let mut routes = Vec::from_iter(routing.iter().map(|routing| &routing.root));
         while let Some(route) = routes.pop() {

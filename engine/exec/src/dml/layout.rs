@@ -60,6 +60,8 @@ pub struct TableLayout {
     pub(super) copied: Option<Copied>,
     /// Position of the hidden row id, if there is one.
     pub rowid: Option<usize>,
+    /// Position of the stamp, if rows have one.
+    pub stamp: Option<usize>,
     /// The number of values that its indexes compute from a row.
     computed: usize,
     pub(crate) leaves: crate::dml::partition::LeafLayouts,
@@ -78,7 +80,8 @@ impl TableLayout {
             all_columns,
             defaults: table.missing_values(0..table.columns.len()).ok(),
             computed: table.indexes.iter().map(|index| index.texts().count()).sum(),
-            rowid: table.columns.iter().position(|column| column.hidden),
+            rowid: table.rowid_place(),
+            stamp: table.stamp_place(),
             loaded: None,
             copied: None,
             leaves: Default::default(),

@@ -134,7 +134,7 @@ pub(super) fn change_in(leaf: &Leaf, change: &Change, arrives: bool) -> Change {
         Change::Insert(new) | Change::Update { new, .. } => {
             let mut row = own(new);
             let columns = leaf.rules.table.columns.iter().zip(&mut row);
-            columns.filter(|(column, _)| column.hidden).for_each(|(_, rowid)| *rowid = Value::Null);
+            columns.filter(|(column, _)| column.is_rowid()).for_each(|(_, rowid)| *rowid = Value::Null);
             Change::Insert(row)
         }
     }
@@ -155,7 +155,8 @@ pub(super) fn row_above(table: &Table, places: &[Option<usize>], row: Row) -> Ro
 /// Gives the new row of a change the values that [`Store::complete`] has put into its copy.
 pub(super) fn copy_completed(store: Store<'_>, copy: &[Value], change: &mut Change) {
     let (Some(leaf), Change::Insert(new) | Change::Update { new, .. }) = (store.leaf, change) else { return };
-    for own in store.rules.generated.iter().map(|(place, _)| *place).chain(store.layout.rowid) {
+    for own in store.rules.generated.iter().map(|(place, _)| *place).chain(store.layout.rowid).chain(store.layout.stamp)
+    {
         if let Some(place) = leaf.places[own] {
             new[place] = copy[own].clone();
         }

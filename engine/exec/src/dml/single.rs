@@ -17,6 +17,7 @@ use crate::change::Change;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
 use quorate_planner::plan::{PlanBody, WriteRules};
+use quorate_txn::Transaction;
 use quorate_types::Value;
 
 /// The most bytes that a buffer keeps for the next statement.
@@ -83,7 +84,7 @@ impl<'p> SingleWriter<'p> {
             return None;
         }
         partition::route(context.env, self.rules, change).ok()?;
-        self.check_row(context.env, change)?;
+        self.check_row(context.env, context.txn, change)?;
         let (layout, Pairs { row, entries: [before, after] }) = (self.store.layout, pairs);
         refuse_newer_values(context.client, &layout.table, std::iter::once(change.row().as_slice())).ok()?;
         layout.set_keys(row, None, change.row());
@@ -108,10 +109,10 @@ impl<'p> SingleWriter<'p> {
     }
 
     /// The steps that read no other row.
-    fn check_row(&self, env: &mut Env, change: &mut Change) -> Option<()> {
+    fn check_row(&self, env: &mut Env, txn: &Transaction, change: &mut Change) -> Option<()> {
         let Store { layout, rules, .. } = self.store;
         if let Change::Insert(row) | Change::Update { new: row, .. } = change {
-            self.store.complete(env, row).ok()?;
+            self.store.complete(env, txn, row).ok()?;
             self.store.check_columns(env, row).ok()?;
             for check in &rules.checks {
                 if env.look(&check.condition, row).ok()?.as_bool() == Some(false) {

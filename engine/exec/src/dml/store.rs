@@ -1,7 +1,7 @@
 //! `Store`: a table that holds rows, and the steps that concern it alone.
 //!
 //! ```text
-//!   a new row    row id ─► generated columns  ···  types, NOT NULL, CHECK ─► values of index expressions
+//!   a new row    row id, stamp ─► generated columns  ···  types, NOT NULL, CHECK ─► values of index expressions
 //!   a batch      delete old entries ─► unique keys must be free ─► rows and new entries ─► EXCLUDE ─► events
 //! ```
 //! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
@@ -49,8 +49,11 @@ pub(super) struct Store<'r> {
 }
 
 impl Store<'_> {
-    /// Gives a new row its id and its generated values.
-    pub fn complete(&self, env: &Env, row: &mut Row) -> Result<()> {
+    /// Gives a new row its id, its stamp and its generated values.
+    pub fn complete(&self, env: &Env, txn: &Transaction, row: &mut Row) -> Result<()> {
+        if let Some(stamp) = self.layout.stamp {
+            row[stamp] = super::stamp_of(txn);
+        }
         if let Some(rowid) = self.layout.rowid
             && row[rowid].is_null()
         {

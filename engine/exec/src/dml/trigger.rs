@@ -261,7 +261,7 @@ pub(super) fn event_of(change: &Change) -> Events {
     }
 }
 
-/// A row as a trigger of the table sees it, without the hidden column.
+/// A row as a trigger of the table sees it, without the hidden columns.
 fn record(triggers: &Triggers, row: Option<&Row>) -> Value {
     row.map_or(Value::Null, |row| Value::Record(row[..triggers.table.visible_columns().count()].into()))
 }

@@ -145,7 +145,7 @@ impl<'r> TableWriter<'r> {
             _ => None,
         };
         if let Change::Insert(row) | Change::Update { new: row, .. } = copy.as_mut().unwrap_or(&mut changes[at]) {
-            store.complete(context.env, row)?;
+            store.complete(context.env, context.txn, row)?;
             if let Some(copy) = &copy {
                 partition::copy_completed(store, copy.row(), &mut changes[at]);
             }

@@ -29,8 +29,7 @@ use quorate_storage::Span;
 use quorate_txn::history::{ChangeScan, Interval, KeyChange};
 use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockWait, RetryReason, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::plain_row;
-use std::borrow::Cow;
+use quorate_types::row::{plain_row, same_columns};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -191,7 +190,7 @@ impl Undo {
                 part = context.txn.get_part(&keys[at..], lock, &None).await?.into_iter();
             }
             let present = part.next().flatten();
-            let is_changed = plain(present.as_deref())? != plain(change.value.as_deref())?;
+            let is_changed = !is_same_row(&target.layout, present.as_deref(), change.value.as_deref())?;
             if let Some(moves) = target.root.map(|root| self.moves.entry(root).or_default()) {
                 moves.inserts |= change.old.is_none();
                 moves.deletes |= change.value.is_none();
@@ -283,9 +282,13 @@ fn watched_writes(env: &Env, catalog: &CatalogView, table: &Table) -> Rights {
     writes.into_iter().filter(|(event, _)| events.has(*event)).map(|(_, right)| right).fold(Rights::NONE, Rights::and)
 }
 
-/// A row without its references: the undo of a later transaction brings equal values back under new ones.
-fn plain(row: Option<&[u8]>) -> Result<Option<Cow<'_, [u8]>>> {
-    row.map(|row| plain_row(row, &|_| true)).transpose()
+/// Compares rows without their references and stamps: the undo of a later transaction brings equal values back under new ones.
+fn is_same_row(layout: &TableLayout, one: Option<&[u8]>, other: Option<&[u8]>) -> Result<bool> {
+    let (Some(one), Some(other)) = (one, other) else { return Ok(one.is_none() && other.is_none()) };
+    let (one, other) = (plain_row(one, &|_| true)?, plain_row(other, &|_| true)?);
+    let Some(stamp) = layout.stamp else { return Ok(one == other) };
+    let columns = layout.all_columns.iter().filter(|(_, place, _)| *place != stamp);
+    same_columns(&one, &other, &Vec::from_iter(columns.map(|(id, ..)| *id)))
 }
 
 fn unique_places(table: &Table) -> Vec<usize> {

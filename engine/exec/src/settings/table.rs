@@ -260,6 +260,12 @@ pub const DEFINITIONS: &[Definition] = &[
         "Sets the default read-only status of new transactions.",
     ),
     define("default_with_oids", "off", Kind::Bool, "WITH OIDS is no longer supported.").only(&["off"]),
+    define(
+        "default_with_xmin",
+        "off",
+        Kind::Bool,
+        "Gives new tables the option xmin, which keeps a version in each row.",
+    ),
     size("effective_cache_size", "4GB", (1, MAX), Unit::Blocks, "Sets the assumed size of the data caches."),
     int("effective_io_concurrency", "1", (0, 1000), "Number of simultaneous requests of the disk subsystem."),
     on("enable_async_append", "Enables the planner's use of async append plans."),

@@ -3,6 +3,7 @@
 use super::{HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, statistics, text, user_views};
 use crate::function::{acl_value, kept_default, partition};
 use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::row_stamp::XMIN;
 use quorate_planner::catalog::{
     CatalogView, Column, ColumnId, FIRST_USER_OID, Identity, IndexMethod, Persistence, Relation, SchemaId, Table, View,
     system,
@@ -48,6 +49,11 @@ fn persistence(catalog: &CatalogView, class: Class<'_>) -> char {
 /// `reloptions`
 fn options(catalog: &CatalogView, id: u32) -> Value {
     let relation = catalog.relation(id);
+    if let Some(Relation::Table(table)) = &relation
+        && table.has_stamps()
+    {
+        return user_views::options(&[&table.options[..], &[(XMIN.to_owned(), "on".to_owned())]].concat());
+    }
     let options = match &relation {
         Some(Relation::Table(table)) => Some(table.plain_view().map_or(&table.options, |view| &view.options)),
         Some(Relation::Index(table, id)) => table.index(*id).map(|index| &index.options),

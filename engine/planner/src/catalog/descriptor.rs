@@ -9,6 +9,7 @@
 
 use super::codec::tagged;
 use super::index::{Deferral, IndexMethod, KeyExpression};
+use super::row_stamp::STAMP_COLUMN;
 use super::{Stored, View};
 use bincode::{Decode, Encode};
 use quorate_types::Type;
@@ -207,7 +208,7 @@ pub struct Column {
     pub default: Option<Stored>,
     /// GENERATED ... AS IDENTITY.
     pub identity: Option<Identity>,
-    /// Not shown by `*`, not writable: the row id of a table without primary key.
+    /// Not shown by `*`, not writable: the row id of a table without primary key, or a [stamp](super::row_stamp).
     pub hidden: bool,
     /// GENERATED ALWAYS AS (...): its value is that of `default` over the row. Each write computes it, unless it is virtual.
     pub generated: bool,
@@ -246,6 +247,10 @@ impl Column {
             missing: Default::default(),
             is_backfilled: false,
         }
+    }
+
+    pub fn is_rowid(&self) -> bool {
+        self.hidden && !self.is_stamp()
     }
 
     /// Changes the default. A generated column without one is an ordinary column.
@@ -447,11 +452,8 @@ const ROWID_COLUMN: u32 = 1_601;
 impl Table {
     /// Adds a column under the next id, after the visible ones. Returns its position.
     pub fn add_column(&mut self, column: Column) -> usize {
-        // The hidden row id has taken one number.
-        self.next_column +=
-            u32::from(self.columns.last().is_some_and(|last| last.hidden && last.id.0 == self.next_column));
-        let id = ColumnId(self.next_column);
-        self.next_column += 1;
+        let id = self.free_column_id(self.next_column);
+        self.next_column = id.0 + 1;
         let place = self.visible_columns().count();
         self.columns.insert(place, Column { id, ..column });
         place
@@ -460,9 +462,23 @@ impl Table {
     /// Adds the hidden row id of a table without a primary key. Its id is beyond those of all other columns, so these
     /// are numbered without gaps. The rows are rewritten whenever it is added or removed.
     pub fn add_rowid(&mut self) -> ColumnId {
-        let id = ColumnId(ROWID_COLUMN.max(self.next_column));
+        let id = self.free_column_id(ROWID_COLUMN.max(self.next_column));
         self.columns.push(Column { id, nullable: false, hidden: true, ..Column::new(ROWID, Type::Int8) });
         id
+    }
+
+    /// The first id from `least` on that no hidden column has. A stamp that was switched off may linger in rows under its id.
+    fn free_column_id(&self, least: u32) -> ColumnId {
+        let mut id = ColumnId(least);
+        while id == STAMP_COLUMN || self.columns.iter().rev().take_while(|it| it.hidden).any(|it| it.id == id) {
+            id.0 += 1;
+        }
+        id
+    }
+
+    /// The position of the hidden row id among the columns, if there is one.
+    pub fn rowid_place(&self) -> Option<usize> {
+        self.columns.iter().position(Column::is_rowid)
     }
 
     /// Replaces the storage options of the table, or of one of its indexes.

@@ -50,6 +50,7 @@ mod replica_identity;
 pub mod rights;
 mod role;
 pub mod routine;
+pub mod row_stamp;
 pub mod search_trigger;
 mod sequence;
 pub mod spelling;

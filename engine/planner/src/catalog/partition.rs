@@ -394,8 +394,12 @@ impl Table {
 
     /// For each column, its position in another table of the same tree. Only a row id may have none.
     pub fn places_in(&self, other: &Table) -> Vec<Option<usize>> {
-        let rowid = other.columns.iter().position(|column| column.hidden);
-        self.columns.iter().map(|it| if it.hidden { rowid } else { other.place_of_name(&it.name) }).collect()
+        let place = |column: &super::Column| match (column.hidden, column.is_stamp()) {
+            (true, true) => other.stamp_place(),
+            (true, false) => other.rowid_place(),
+            (false, _) => other.place_of_name(&column.name),
+        };
+        self.columns.iter().map(place).collect()
     }
 
     /// An index of another table of the same tree, over the columns of this one.

@@ -239,6 +239,8 @@ pub struct CreateTable {
     pub view: Option<Arc<View>>,
     pub copied: Copied,
     pub options: crate::catalog::StorageOptions,
+    /// The option `xmin`; if it is not given, the setting `default_with_xmin` decides.
+    pub has_stamps: Option<bool>,
     /// PARTITION BY.
     pub partitioning: Option<Arc<crate::catalog::Partitioning>>,
 }
@@ -437,6 +439,8 @@ pub enum AlterAction {
     Reindex(NewIndex),
     /// Replaces the storage options of the table, or of one of its indexes.
     SetOptions { index: Option<crate::catalog::IndexId>, options: crate::catalog::StorageOptions },
+    /// SET or RESET of the option `xmin`.
+    SetStamps(bool),
     /// ADD CHECK; rows that exist are checked unless `not_valid`.
     AddCheck {
         check: NewCheck,

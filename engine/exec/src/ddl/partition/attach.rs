@@ -3,7 +3,9 @@
 use super::super::build::Rows;
 use super::super::writer::Writer;
 use super::{indexes_mut, inherit};
+use crate::ddl::row_stamp;
 use crate::dml::{TableLayout, belongs, check_parents_stay};
+use crate::eval::Notice;
 use crate::eval::{Context, Env};
 use crate::function::shown_stored;
 use quorate_planner::binder::splits_above;
@@ -32,6 +34,7 @@ pub async fn attach(
     bound: &NewBound,
     is_new: bool,
 ) -> Result<()> {
+    Box::pin(follow_stamps(writer, parent, child, is_new)).await?;
     let (parent, child) = (writer.table(parent)?, writer.table(child)?);
     let partitioning = parent.partitioning.clone().ok_or_else(|| Error::internal("a table has lost its key"))?;
     refuse_place(writer, &parent, &child)?;
@@ -59,6 +62,22 @@ pub async fn attach(
         Box::pin(writer.join_group(&leaf, is_new)).await?;
     }
     Box::pin(inherit::into_tree(writer, child.id, true)).await
+}
+
+/// Gives a table and its partitions the option `xmin` of their new parent.
+async fn follow_stamps(writer: &mut Writer<'_, '_>, parent: TableId, child: TableId, is_new: bool) -> Result<()> {
+    let (parent, child) = (writer.table(parent)?, writer.table(child)?);
+    if child.has_stamps() == parent.has_stamps() {
+        return Ok(());
+    }
+    if child.has_stamps() && !is_new {
+        let message = format!("\"{}\" loses the option xmin, which \"{}\" does not have", child.name, parent.name);
+        writer.context.env.notice(Notice::new(message));
+    }
+    for table in writer.view.partition_tree(&child) {
+        row_stamp::set(writer, table.id, parent.has_stamps()).await?;
+    }
+    Ok(())
 }
 
 /// Puts a table into the list of its new parent.

@@ -104,6 +104,10 @@ impl Binder<'_> {
             }
             let actions = match step {
                 _ if pass == Pass::Type => self.set_types(&seen, &std::mem::take(&mut types))?,
+                Step::Action(action @ TableAction::Options { options, resets }) if seen.view.is_none() => {
+                    let stamps = self.stamps_option(options, *resets)?.map(AlterAction::SetStamps);
+                    Vec::from_iter(stamps.into_iter().chain(self.action(&seen, action, &mut taken)?))
+                }
                 Step::Action(action) => Vec::from_iter(self.action(&seen, action, &mut taken)?),
                 Step::Constraint(definition, option) => {
                     Vec::from_iter(self.added_constraint(&seen, definition, option, &mut taken)?)

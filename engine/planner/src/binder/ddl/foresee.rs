@@ -2,6 +2,7 @@
 
 use crate::catalog::{Check, Column, ColumnId, Index, IndexColumn, Table};
 use crate::plan::ddl::AlterAction;
+use quorate_types::Value;
 
 /// Changes the columns and constraints of a table as the executor will, for the actions that follow.
 pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
@@ -27,7 +28,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
         AlterAction::Keys(change) => super::key_change::foresee(table, change),
         AlterAction::AddPrimaryKey(key) if !key.can_hold_rows() => table.indexes.push(key.clone()),
         AlterAction::AddPrimaryKey(key) => {
-            table.columns.retain(|column| !column.hidden);
+            table.columns.retain(|column| !column.is_rowid());
             table.primary = key.clone();
             for column in &key.columns {
                 change(table, &column.column, &|column| column.nullable = false);
@@ -67,6 +68,9 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
             table.rewrite_checks(checks);
         }
         AlterAction::SetOptions { index, options } => table.set_options(*index, options),
+        AlterAction::SetStamps(true) if table.has_stamps() => {}
+        AlterAction::SetStamps(true) => table.add_stamps(&Value::Null),
+        AlterAction::SetStamps(false) => table.columns.retain(|column| !column.is_stamp()),
         AlterAction::SetReplicaIdentity { identity, index } => table.set_identity(*identity, index.as_deref()),
         AlterAction::SetView(view) => table.view = Some(view.clone()),
         AlterAction::RenameConstraint { from: _, to: _ }

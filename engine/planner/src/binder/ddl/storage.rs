@@ -1,4 +1,5 @@
 //! Storage options of tables and indexes. They change nothing here, and are kept for `pg_class.reloptions` and for dumps.
+//! The exception is `xmin`, which becomes a column (`catalog/row_stamp.rs`).
 //!
 //! Invariant: an option is kept only if PostgreSQL takes it for the same object, so that a dump loads there. Earlier releases took
 //! any value, and any known name for any object; such an option is left out with a notice.
@@ -6,6 +7,7 @@
 use super::index_vector;
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts};
+use crate::catalog::row_stamp::XMIN;
 use crate::catalog::{Index, IndexMethod, StorageOptions, Table};
 use crate::parser::Options;
 use crate::plan::ddl::AlterAction;
@@ -78,6 +80,15 @@ impl Binder<'_> {
         self.with_options(known, given, if is_partitioned { "" } else { "heap" })
     }
 
+    /// The value of `xmin` among the options of a table, if it is there.
+    pub(super) fn stamps_option(&self, given: &Options, resets: bool) -> Result<Option<bool>> {
+        let Some((_, value)) = given.iter().rfind(|(name, _)| name == XMIN) else { return Ok(None) };
+        let text = if resets { "false" } else { value.as_deref().unwrap_or("true") };
+        let message = || format!("invalid value for boolean option \"{XMIN}\": {text}");
+        let value = Value::parse(text, &Type::Bool, &self.types);
+        value.map(|value| value.as_bool()).map_err(|_| Error::new(SqlState::INVALID_PARAMETER_VALUE, message()))
+    }
+
     pub(super) fn index_options(&mut self, method: IndexMethod, given: &Options) -> Result<StorageOptions> {
         self.with_index_options(Vec::new(), given, method)
     }
@@ -114,7 +125,8 @@ impl Binder<'_> {
         match index {
             _ if resets => options.retain(|(known, _)| given.iter().all(|(name, _)| name != known)),
             Some(index) => options = self.with_index_options(options, given, index.method)?,
-            None => options = self.table_options(options, given, table.partitioning.is_some())?,
+            None if table.view.is_some() => options = self.table_options(options, given, false)?,
+            None => options = self.table_options(options, &without_xmin(given), table.partitioning.is_some())?,
         }
         Ok(AlterAction::SetOptions { index: index.map(|index| index.id), options })
     }
@@ -198,6 +210,10 @@ impl Binder<'_> {
         }
         Ok(options)
     }
+}
+
+pub(super) fn without_xmin(given: &Options) -> Options {
+    given.iter().filter(|(name, _)| name != XMIN).cloned().collect()
 }
 
 fn text_of(value: &ast::Expr) -> String {

@@ -51,7 +51,8 @@ impl Binder<'_> {
         let mut bound = self.create_table(create, likes)?;
         let Bound::Ddl(ddl, _) = &mut bound else { return Ok(bound) };
         let Ddl::CreateTable(made) = &mut **ddl else { return Ok(bound) };
-        made.options = self.table_options(Vec::new(), &options, false)?;
+        made.has_stamps = self.stamps_option(&options, false)?;
+        made.options = self.table_options(Vec::new(), &super::storage::without_xmin(&options), false)?;
         let invalid = |message: &'static str| Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message));
         made.persistence = match (self.context.catalog.is_temporary(made.schema), create.on_commit, create.unlogged) {
             (true, _, true) => return invalid("only temporary relations may be created in temporary schemas"),

@@ -5,12 +5,13 @@
 //! | `tableoid` | the table or partition; pg_dump asks the catalogs for it |
 //! | `ctid` | a `tid` made of the primary key; in a table without one, the hidden row id |
 //! | `xmax` | in RETURNING of INSERT only: 0 unless ON CONFLICT has updated the row. Elsewhere 0 would claim that it is not locked |
-//! | `xmin` | in the catalogs only, for tools that look for changes |
+//! | `xmin` | the row's [stamp](crate::catalog::row_stamp); in the catalogs their version, for tools that look for changes |
 
 use crate::binder::Binder;
 use crate::binder::scope::{ScopeColumn, ScopeTable};
 use crate::catalog::acl::Rights;
-use crate::catalog::{Table, TableId, system};
+use crate::catalog::row_stamp::{STAMP_COLUMN, XMIN};
+use crate::catalog::{CatalogView, ColumnId, Table, TableId, quote_ident, system};
 use crate::plan::Expr;
 use crate::plan::logical::Col;
 use quorate_function::tid;
@@ -46,6 +47,21 @@ impl Binder<'_> {
             let version = self.context.catalog.version() as u32;
             return Some(Ok(self.where_found(table, Expr::literal(Value::Oid(version), Type::Xid))));
         }
+        if name == XMIN
+            && !self.of_catalog
+            && let Some(own) = self.context.catalog.table(TableId(relation))
+        {
+            if own.plain_view().is_some() || table.row_type.is_some() {
+                return None;
+            }
+            if !own.has_stamps() {
+                return Some(Err(self.at(no_stamps(self.context.catalog, own), span)));
+            }
+            // As in PostgreSQL, rights on single columns do not show it.
+            let col = self.col_of(table, own, STAMP_COLUMN)?;
+            self.reads(col.id);
+            return Some(Ok(col.expr()));
+        }
         if name == "xmax"
             && let Some(column) = table.columns.iter().find(|column| column.name == XMAX)
         {
@@ -74,6 +90,7 @@ impl Binder<'_> {
         }
         let hint = match name {
             "xmax" => "It exists only in RETURNING of INSERT, where it is 0 unless the row was updated.",
+            XMIN => "Read it in the statement itself.",
             _ => "Name a row by its primary key; let the application count versions in a column of its own.",
         };
         Some(Err(self.at(Error::unsupported(format!("the system column \"{name}\" is not supported"), hint), span)))
@@ -84,14 +101,16 @@ impl Binder<'_> {
         ScopeColumn { name: XMAX.to_owned(), col: self.new_col(Type::Xid), hidden: true }
     }
 
+    /// The column of a scope that stands for a column of its table, even a hidden one.
+    fn col_of<'s>(&self, scope: &'s ScopeTable, table: &Table, id: ColumnId) -> Option<&'s Col> {
+        let is_own = |col: &&Col| self.facts.get(&col.id).is_some_and(|it| it.origin == Some((table.id, id)));
+        scope.columns.iter().map(|column| &column.col).find(is_own)
+    }
+
     /// A `ctid` reveals the key, so it needs the right to read that, and a view that has one depends on the key.
     fn ctid(&self, scope: &ScopeTable, table: &Table) -> Option<Expr> {
-        let column = |id| {
-            let is_own =
-                |it: &&ScopeColumn| self.facts.get(&it.col.id).is_some_and(|it| it.origin == Some((table.id, id)));
-            scope.columns.iter().find(is_own).map(|it| &it.col)
-        };
-        let cols: Vec<&Col> = table.primary.columns.iter().map(|key| column(key.column)).collect::<Option<_>>()?;
+        let keys = table.primary.columns.iter().map(|key| self.col_of(scope, table, key.column));
+        let cols: Vec<&Col> = keys.collect::<Option<_>>()?;
         cols.iter().for_each(|col| self.reads(col.id));
         let mut key = Vec::from_iter(cols.iter().map(|col| col.expr()));
         if !table.has_primary_key() {
@@ -108,7 +127,7 @@ impl Binder<'_> {
     pub(super) fn row_id_beside(&self, expr: Expr, other: &Type) -> Expr {
         let is_row_id = |slot| {
             let (table, column) = self.facts.get(slot)?.origin?;
-            Some(self.context.catalog.table(table)?.column(column)?.hidden)
+            Some(self.context.catalog.table(table)?.column(column)?.is_rowid())
         };
         match &expr {
             Expr::Column { slot, ty: Type::Int8 }
@@ -119,4 +138,18 @@ impl Binder<'_> {
             _ => expr,
         }
     }
+}
+
+/// The refusal of `xmin` in a table without stamps.
+fn no_stamps(catalog: &CatalogView, table: &Table) -> Error {
+    let message = format!("{} \"{}\" does not keep the system column \"xmin\"", table.kind(), table.name);
+    if table.view.is_some() {
+        return Error::unsupported(message, "Read it in the tables that its query names.");
+    }
+    let root = catalog.ancestors(table).last().map_or(table, |root| root);
+    let [schema, name] = [catalog.schema_name(root.schema).unwrap_or_default(), &root.name].map(quote_ident);
+    let hint = format!(
+        "Run ALTER TABLE {schema}.{name} SET (xmin = on). New tables keep it while the setting default_with_xmin is on."
+    );
+    Error::unsupported(message, hint)
 }

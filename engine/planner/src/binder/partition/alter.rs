@@ -7,6 +7,7 @@ use super::super::Binder;
 use super::super::scope::ident;
 use crate::binder::ddl::not_null;
 use crate::binder::expr::data_type;
+use crate::catalog::row_stamp::XMIN;
 use crate::catalog::{CatalogView, ColumnId, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
@@ -85,6 +86,10 @@ impl Binder<'_> {
             AlterAction::DropColumn { column, .. } => {
                 invalid(format!("cannot drop inherited column \"{}\"", name(column)))
             }
+            AlterAction::SetStamps(wanted) if *wanted != parent.has_stamps() => {
+                invalid(format!("partition \"{}\" has the option xmin of its parent", table.name))
+                    .map_err(|error| error.with_hint(format!("Change it in \"{}\".", parent.name)))
+            }
             AlterAction::RenameColumn { column, .. } => {
                 invalid(format!("cannot rename inherited column \"{}\"", name(column)))
             }
@@ -132,6 +137,7 @@ fn refuse_only(action: &AlterAction) -> Result<()> {
         | AlterAction::DropColumn { .. }
         | AlterAction::RenameColumn { .. }
         | AlterAction::SetTypes { .. }
+        | AlterAction::SetStamps(_)
         | AlterAction::SetNullable { nullable: false, .. } => "column",
         AlterAction::AddCheck { .. }
         | AlterAction::AddForeignKey { .. }
@@ -163,6 +169,10 @@ fn for_partition(
     };
     let recurses = match action {
         TableAction::DropExpression { column: _, if_exists: _ } => true,
+        TableAction::Options { options, resets } => {
+            let options = Vec::from_iter(options.iter().filter(|(name, _)| name == XMIN).cloned());
+            return Ok((!options.is_empty()).then_some(TableAction::Options { options, resets: *resets }));
+        }
         TableAction::AlterConstraint { name, characteristics } => {
             let characteristics = *characteristics;
             return Ok(own_name(name).map(|name| TableAction::AlterConstraint { name, characteristics }));

@@ -110,10 +110,11 @@ fn table_below(rel: &Rel) -> Option<(&Table, &[Col])> {
 /// The columns that tell rows apart. In a partitioned table without a key, a partition has either row ids or a key of its own, so
 /// all columns count.
 fn identifying(table: &Table) -> impl Iterator<Item = (usize, &Column)> {
-    let all_count = table.partitioning.is_some() && table.columns.iter().any(|column| column.hidden);
+    let all_count = table.partitioning.is_some() && table.rowid_place().is_some();
     table
         .columns
         .iter()
         .enumerate()
+        .filter(|(_, column)| !column.is_stamp())
         .filter(move |(_, column)| all_count || table.primary.columns.iter().any(|key| key.column == column.id))
 }

@@ -92,13 +92,13 @@ fn inline(expr: &mut Expr, computed: &BTreeMap<ColId, Expr>) {
 }
 
 impl Written {
-    /// The position in the table of the column that a column of a view shows.
+    /// The position in the table of the column that a column of a view shows, if that can be written.
     fn place_of(&self, col: &Col) -> Option<usize> {
         let id = match self.computed.get(&col.id) {
             Some(Expr::Column { slot, .. }) => *slot,
             _ => col.id,
         };
-        self.cols.iter().position(|own| own.id == id)
+        self.cols.iter().position(|own| own.id == id).filter(|place| !self.table.columns[*place].is_stamp())
     }
 
     /// For each column of the view, its position in the table.

@@ -38,6 +38,7 @@ fn knows_table(table: &Table) -> bool {
     };
     let mut keys = table.all_indexes().flat_map(|index| &index.columns);
     table.group.is_none()
+        && !table.has_stamps()
         && !table.columns.iter().any(is_newer)
         && !table.checks.iter().any(|check| check.is_not_null)
         && !keys.any(|key| key.collation == Collation::C_UTF8.oid())
