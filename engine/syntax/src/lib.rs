@@ -56,10 +56,12 @@ pub use statement::maintenance;
 pub use statement::partition::{BoundSpec, CreatePartitioned, PartitionStatement, PartitionStrategy};
 pub use statement::policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicyStatement};
 pub use statement::publication::{PublicationAction, PublicationStatement, PublishedObject, PublishedTable};
+pub use statement::reindex::ReindexScope;
 pub use statement::routine::{
     CreateRoutine, ParameterClause, ParameterMode, RoutineName, RoutineStatement, Trait, TypeClause,
 };
 pub use statement::sequence::SequenceClauses;
+pub use statement::statistics::{CreateStatistics, StatisticsStatement};
 pub use statement::subscription;
 pub use statement::trigger::{CreateTrigger, TriggerEvents, TriggerTiming};
 pub use statement::user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};

@@ -170,3 +170,6 @@ CREATE PUBLICATION "Notes" FOR TABLE shop.note (id, title) WHERE (edits > 1 AND 
 COMMENT ON PUBLICATION "Notes" IS 'for the search index';
 CREATE PUBLICATION additions FOR TABLES IN SCHEMA shop WITH (publish = 'insert');
 CREATE PUBLICATION silent FOR ALL TABLES WITH (publish = '');
+CREATE STATISTICS shop.stays (ndistinct, mcv) ON room, holds, (room % 10) FROM shop.booking;
+ALTER STATISTICS shop.stays SET STATISTICS 500;
+COMMENT ON STATISTICS shop.stays IS 'rooms by floor';

@@ -160,12 +160,16 @@ fn named(need: &Need) -> Option<u32> {
                     | ObjectClass::Database
                     | ObjectClass::Collation
                     | ObjectClass::Publication
+                    | ObjectClass::Statistics
             ) || *class == ObjectClass::Type && *id >= quorate_planner::catalog::FIRST_USER_OID;
             has_descriptor.then_some(*id)
         }
-        Need::CreateDatabases(_) | Need::Superuser(_) | Need::Comment(_) | Need::StoredCall(_) | Need::Call { .. } => {
-            None
-        }
+        Need::CreateDatabases(_)
+        | Need::Superuser(_)
+        | Need::Member(..)
+        | Need::Comment(_)
+        | Need::StoredCall(_)
+        | Need::Call { .. } => None,
     }
 }
 

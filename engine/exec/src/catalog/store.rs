@@ -78,6 +78,7 @@ pub fn name_key(kind: NameKind, parent: u32, name: &str) -> Vec<u8> {
         NameKind::Collation => b'c',
         NameKind::Extension => b'x',
         NameKind::Publication => b'p',
+        NameKind::Statistics => b'e',
     };
     let mut key = vec![CATALOG_PREFIX, CATALOG, b'n', letter];
     key.extend_from_slice(&parent.to_be_bytes());
@@ -177,6 +178,9 @@ pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
     // A node that has not yet learned the new version may be rewriting a descriptor that another node wrote in the new
     // format.
     let required = client.version().required();
+    if matches!(descriptor, Descriptor::Statistics(_)) && required < Feature::StatisticsObjects.since() {
+        return Err(needs_version(descriptor, Feature::StatisticsObjects));
+    }
     if required < Feature::NewerSchemas.since() {
         let limited = limited.insert(descriptor.clone());
         if !limited.limit_to_version_5() {

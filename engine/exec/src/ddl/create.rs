@@ -83,6 +83,7 @@ pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Re
         super::row_stamp::add(writer, &mut table)?;
     }
     writer.put_table(table).await?;
+    Box::pin(super::statistics_object::add_copied(writer, id, &create.copied)).await?;
     for key in &create.foreign_keys {
         constraint::add_foreign_key(writer, id, key, true).await?;
     }

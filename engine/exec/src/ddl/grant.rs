@@ -254,7 +254,7 @@ pub fn default_letter(class: ObjectClass) -> char {
         ObjectClass::Function => 'f',
         ObjectClass::Type => 'T',
         // No default rights have this letter.
-        ObjectClass::Collation | ObjectClass::Publication => 'C',
+        ObjectClass::Collation | ObjectClass::Publication | ObjectClass::Statistics => 'C',
         ObjectClass::Schema => 'n',
         _ => 'r',
     }

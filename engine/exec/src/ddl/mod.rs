@@ -14,7 +14,7 @@
 //!                group.rs (neighbouring keys), split.rs (SPLIT AT)
 //!   rows         build.rs, bulk.rs, online.rs, closing.rs, lull.rs
 //!   any object   name.rs, drop.rs, owner.rs
-//!   other kinds  object.rs, schema_elements.rs, routine.rs, user_type.rs, publication.rs
+//!   other kinds  object.rs, schema_elements.rs, routine.rs, user_type.rs, publication.rs, statistics_object.rs
 //!   access       role.rs, password.rs, grant.rs, policy.rs
 //!   history      undrop/, readmit.rs (checks old rows; RESTORE in `backup` uses it too)
 //! ```
@@ -56,6 +56,7 @@ mod routine;
 mod row_stamp;
 mod schema_elements;
 mod split;
+mod statistics_object;
 mod temporary;
 mod truncate;
 mod undrop;
@@ -203,6 +204,7 @@ async fn change_in(
             object::set_template(&mut writer, database.id, *is_template).await?
         }
         Ddl::CreateCollation(collation) => object::create_collation(&mut writer, collation).await?,
+        Ddl::Statistics(changed) => Box::pin(statistics_object::put(&mut writer, changed)).await.map(|_| ())?,
         Ddl::CreateExtension(extension) => object::create_extension(&mut writer, extension).await?,
         Ddl::Publication(changed) => Box::pin(publication::put(&mut writer, changed)).await?,
         Ddl::DropDatabase { database, force } => object::drop_database(&mut writer, database, *force).await?,

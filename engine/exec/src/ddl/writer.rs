@@ -515,6 +515,7 @@ pub fn name_taken(kind: NameKind, name: &str) -> Error {
         NameKind::Collation => (SqlState::DUPLICATE_OBJECT, "collation"),
         NameKind::Extension => (SqlState::DUPLICATE_OBJECT, "extension"),
         NameKind::Publication => (SqlState::DUPLICATE_OBJECT, "publication"),
+        NameKind::Statistics => (SqlState::DUPLICATE_OBJECT, "statistics object"),
     };
     let name = name.split('\0').next().unwrap_or_default();
     Error::new(code, format!("{what} \"{name}\" already exists"))

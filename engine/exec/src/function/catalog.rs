@@ -56,7 +56,10 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::GetFunctionArguments => Ok(of_function(call, FunctionPart::Arguments)),
         F::GetFunctionIdentityArguments => Ok(of_function(call, FunctionPart::Identity)),
         F::GetFunctionResult => Ok(of_function(call, FunctionPart::Result)),
-        F::GetStatisticsobjdefColumns => Ok(Value::Null),
+        function @ (F::GetStatisticsobjdef
+        | F::GetStatisticsobjdefColumns
+        | F::GetStatisticsobjdefExpressions
+        | F::StatisticsIsVisible) => Ok(super::statistics_definition::call(function, call.env, oid(call, 0))),
         F::GetPartkeydef
         | F::PartitionConstraint
         | F::PartitionAncestors

@@ -15,6 +15,7 @@ pub mod publication;
 mod routine_definition;
 mod session;
 pub mod sets;
+pub(crate) mod statistics_definition;
 
 use crate::eval::Env;
 use quorate_function::Body;

@@ -168,6 +168,7 @@ fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u3
         ObjectClass::Tablespace if name.starts_with("pg_") => 0,
         ObjectClass::Collation
         | ObjectClass::Publication
+        | ObjectClass::Statistics
         | ObjectClass::Language
         | ObjectClass::Tablespace
         | ObjectClass::Parameter => {

@@ -51,6 +51,7 @@ fn place(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
         _ if holder.id() != id => Some((PG_CONSTRAINT, 0)),
         Some(ObjectClass::Function) => Some((super::routines::PG_PROC, 0)),
         Some(ObjectClass::Collation) => Some((super::collations::PG_COLLATION, 0)),
+        Some(ObjectClass::Statistics) => Some((super::statistics_objects::PG_STATISTIC_EXT, 0)),
         Some(ObjectClass::Type) => Some((PG_TYPE, 0)),
         Some(ObjectClass::Database) => Some((PG_DATABASE, 0)),
         Some(_) => None,

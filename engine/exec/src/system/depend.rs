@@ -55,6 +55,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     let others = schemas.flat_map(|schema| facts.catalog.ids_in(NameKind::Type, schema.id.0));
     let others = others.chain(facts.catalog.routines(facts.database_id).map(|routine| routine.id));
     let others = others.chain(facts.catalog.user_collations(facts.database_id).map(|collation| collation.id));
+    let others = others.chain(facts.catalog.statistics_objects(facts.database_id).map(|object| object.id));
     for id in sequences.chain(relations.tables.iter().map(|table| table.id.0)).chain(others) {
         of_descriptor(rows, &facts.catalog, id);
     }
@@ -82,6 +83,7 @@ fn address(catalog: &CatalogView, Object { id, part }: Object) -> Option<Address
         _ if super::policies::is_policy(catalog, id) => (super::policies::PG_POLICY, id, 0),
         _ if catalog.trigger(id).is_some() => (super::routines::PG_TRIGGER, id, 0),
         (_, Some(Shared::Collation(_))) => (super::collations::PG_COLLATION, id, 0),
+        (_, Some(Shared::Statistics(_))) => (super::statistics_objects::PG_STATISTIC_EXT, id, 0),
         (_, Some(Shared::Publication(it))) => (super::publications::class_of(it, id), id, 0),
         (_, Some(Shared::Schema(_))) => (NAMESPACE, id, 0),
         (_, Some(Shared::Database(_))) => return None,

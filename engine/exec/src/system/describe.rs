@@ -95,6 +95,7 @@ impl Describer<'_> {
             "pg_namespace" => named("schema", self.view.schema_name(SchemaId(id)).map(str::to_owned)),
             "pg_authid" => named("role", self.view.role(RoleId(id)).map(|it| it.name.clone())),
             "pg_database" => own("database"),
+            "pg_statistic_ext" => own("statistics object"),
             "pg_publication" => own("publication"),
             "pg_publication_rel" | "pg_publication_namespace" => self.publication_entry(id),
             "pg_extension" => {

@@ -14,6 +14,7 @@
 //!   comments.rs     pg_description, pg_shdescription              session.rs   pg_cursors, pg_prepared_statements
 //!   extensions.rs   extensions, operator classes                  zones.rs     pg_timezone_names, pg_timezone_abbrevs
 //!   collations.rs   pg_collation                                  publications.rs   pg_publication, ...
+//!   statistics_objects.rs   pg_statistic_ext
 //!   subscriptions.rs   pg_subscription, pg_stat_subscription, quorate.subscriptions, ...
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
@@ -39,6 +40,7 @@ mod rights;
 mod routines;
 pub mod session;
 mod statistics;
+mod statistics_objects;
 mod subscriptions;
 mod types;
 mod user_types;
@@ -136,6 +138,7 @@ impl<'a> Rows<'a> {
         }
         if session::fill(self)
             || statistics::fill(self)
+            || statistics_objects::fill(self)
             || policies::fill(self)
             || partitions::fill(self)
             || publications::fill(self)

@@ -25,7 +25,10 @@ pub enum CatalogFn {
     GetFunctionArgDefault,
     TriggerDepth,
     GetPartkeydef,
+    GetStatisticsobjdef,
     GetStatisticsobjdefColumns,
+    GetStatisticsobjdefExpressions,
+    StatisticsIsVisible,
     GetUserbyid,
     GetSerialSequence,
     ObjDescription,
@@ -112,6 +115,9 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("pg_trigger_depth() -> int4", Stable, F::TriggerDepth),
     catalog("pg_get_partkeydef(oid) -> text", Stable, F::GetPartkeydef),
     catalog("pg_get_statisticsobjdef_columns(oid) -> text", Stable, F::GetStatisticsobjdefColumns),
+    catalog("pg_get_statisticsobjdef(oid) -> text", Stable, F::GetStatisticsobjdef),
+    catalog("pg_get_statisticsobjdef_expressions(oid) -> text[]", Stable, F::GetStatisticsobjdefExpressions),
+    catalog("pg_statistics_obj_is_visible(oid) -> bool", Stable, F::StatisticsIsVisible),
     catalog("pg_get_userbyid(oid) -> name", Stable, F::GetUserbyid),
     catalog("pg_get_serial_sequence(text, text) -> text", Stable, F::GetSerialSequence),
     catalog("obj_description(oid, name?) -> text", Stable, F::ObjDescription),
@@ -124,7 +130,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog(
         "pg_operator_is_visible(oid) -> bool; pg_opclass_is_visible(oid) -> bool; \
          pg_opfamily_is_visible(oid) -> bool; \
-         pg_conversion_is_visible(oid) -> bool; pg_statistics_obj_is_visible(oid) -> bool; \
+         pg_conversion_is_visible(oid) -> bool; \
          pg_ts_config_is_visible(oid) -> bool; pg_ts_dict_is_visible(oid) -> bool; \
          pg_ts_parser_is_visible(oid) -> bool; pg_ts_template_is_visible(oid) -> bool",
         Stable,

@@ -123,6 +123,8 @@ pub enum ObjectClass {
     Collation,
     /// A publication, likewise.
     Publication,
+    /// A statistics object, likewise.
+    Statistics,
 }
 
 impl ObjectClass {
@@ -141,6 +143,7 @@ impl ObjectClass {
             ObjectClass::Parameter => "parameter",
             ObjectClass::Collation => "collation",
             ObjectClass::Publication => "publication",
+            ObjectClass::Statistics => "statistics object",
         }
     }
 
@@ -161,7 +164,7 @@ impl ObjectClass {
             ObjectClass::Schema => Rights::USAGE.and(Rights::CREATE),
             ObjectClass::Function => Rights::EXECUTE,
             ObjectClass::Language | ObjectClass::Type => Rights::USAGE,
-            ObjectClass::Collation | ObjectClass::Publication => Rights::NONE,
+            ObjectClass::Collation | ObjectClass::Publication | ObjectClass::Statistics => Rights::NONE,
             ObjectClass::Tablespace => Rights::CREATE,
             ObjectClass::Parameter => Rights::SET.and(Rights::ALTER_SYSTEM),
         }

@@ -12,6 +12,7 @@ use super::publication::Publication;
 use super::role::Role;
 use super::routine::Routine;
 use super::sequence::Sequence;
+use super::statistics_object::StatisticsObject;
 use super::stored::Stored;
 use super::user_type::UserType;
 use std::ops::{Deref, DerefMut};
@@ -122,6 +123,7 @@ kinds! {
     12 Extension(Extension),
     13 Collation(UserCollation),
     14 Publication(Publication),
+    15 Statistics(StatisticsObject),
 }
 
 /// The struct of one kind of descriptor, for [`CatalogView::get`] and [`CatalogView::all`].
@@ -234,11 +236,14 @@ pub enum NameKind {
     Collation,
     /// Publications of a database.
     Publication,
+    /// Statistics objects of a schema.
+    Statistics,
 }
 
 impl NameKind {
     /// The kinds whose parent is a schema.
-    pub const IN_SCHEMA: [NameKind; 4] = [NameKind::Relation, NameKind::Type, NameKind::Routine, NameKind::Collation];
+    pub const IN_SCHEMA: [NameKind; 5] =
+        [NameKind::Relation, NameKind::Type, NameKind::Routine, NameKind::Collation, NameKind::Statistics];
 }
 
 /// A name, which is unique among those of its kind and parent.

@@ -54,6 +54,7 @@ pub mod row_stamp;
 pub mod search_trigger;
 mod sequence;
 pub mod spelling;
+pub mod statistics_object;
 pub mod stored;
 pub mod system;
 pub mod trigger;
@@ -93,6 +94,7 @@ pub use role::{
     CREATEROLE_NEEDS_ADMIN, DefaultAcl, Membership, MembershipLimits, Ownership, Role, RoleRecord, Settings,
 };
 pub use sequence::{Sequence, SequenceOptions};
+pub use statistics_object::StatisticsObject;
 pub use stored::Stored;
 pub use system::VirtualTable;
 pub use user_type::{DomainCheck, UserType};

@@ -27,6 +27,8 @@ const READ_ALL_DATA: RoleId = RoleId(6_181);
 const WRITE_ALL_DATA: RoleId = RoleId(6_182);
 /// `pg_maintain`: has MAINTAIN on every table.
 pub(super) const MAINTAINER: RoleId = RoleId(6_337);
+/// `pg_checkpoint`: may run CHECKPOINT.
+pub(crate) const CHECKPOINTER: RoleId = RoleId(4_544);
 /// Sees the activity of other roles.
 const READ_ALL_STATS: RoleId = RoleId(3_375);
 /// `pg_database_owner`: stands for the owner of the current database.
@@ -186,6 +188,7 @@ impl CatalogView {
             },
             ObjectClass::Collation => self.collation_name(id).is_some(),
             ObjectClass::Publication => self.get::<super::publication::Publication>(id).is_some(),
+            ObjectClass::Statistics => self.get::<super::StatisticsObject>(id).is_some(),
             ObjectClass::Function => id < FIRST_USER_OID || self.routine(id).is_some(),
             ObjectClass::Type => id_within(id) < FIRST_USER_OID || self.holder(id_within(id)).is_some(),
             ObjectClass::Language | ObjectClass::Tablespace | ObjectClass::Parameter => true,

@@ -33,6 +33,8 @@ pub enum Ddl {
     },
     CreateExtension(crate::catalog::Extension),
     CreateCollation(crate::catalog::UserCollation),
+    /// CREATE STATISTICS, or with an id ALTER STATISTICS: the object as it is to be.
+    Statistics(Box<crate::catalog::StatisticsObject>),
     /// CREATE PUBLICATION, or with an id ALTER PUBLICATION: the publication as it is to be.
     Publication(Box<crate::catalog::publication::Publication>),
     /// DROP DATABASE with everything in it.
@@ -251,6 +253,8 @@ pub struct Copied {
     pub primary: Option<crate::catalog::Index>,
     pub indexes: Vec<crate::catalog::Index>,
     pub comments: Vec<(CommentOn, String)>,
+    /// Statistics objects without a table, each with its comment.
+    pub statistics: Vec<(crate::catalog::StatisticsObject, Option<String>)>,
 }
 
 /// A part of a new table that has a comment.
@@ -291,6 +295,13 @@ pub fn sequence_default(quoted_name: &str) -> Stored {
 
 /// An index to be made. The executor gives it its id, and fixes the constants of its expressions.
 pub type NewIndex = Index;
+
+impl NewIndex {
+    /// Whether a second index can be built beside it. That of a constraint would be checked at another time than the first.
+    pub(crate) fn fits_concurrent_rebuild(&self) -> bool {
+        self.exclusion.is_empty() && !self.deferral.is_deferrable()
+    }
+}
 
 impl AlterAction {
     /// Whether it leaves the partitions of its table as they are.

@@ -56,12 +56,14 @@ pub enum Need {
     Column(u32),
     /// To be the owner of a schema or database.
     Owner(ObjectClass, u32),
-    /// To be the owner of a type or collation, or of its schema.
+    /// To be the owner of a type, collation or statistics object, or of its schema.
     DropType(u32),
     /// To make databases; the message if it may not.
     CreateDatabases(&'static str),
     /// To be a superuser; the message if it is none.
     Superuser(&'static str),
+    /// To have the rights of a role; the message if it has not.
+    Member(RoleId, &'static str),
     /// To comment on a role.
     Comment(RoleId),
     /// EXECUTE on a function that an expression of the catalog calls, such as a default or a check.
@@ -363,7 +365,8 @@ impl Need {
             Need::CreateDatabases(_) if view.role(actor.role).is_some_and(|role| role.record.create_db) => Ok(()),
             Need::StoredCall(id) => may_execute(view, actor, *id),
             Need::Call { .. } => Ok(()),
-            Need::CreateDatabases(message) | Need::Superuser(message) => denied(*message),
+            Need::Member(role, _) if actor.holds(*role) => Ok(()),
+            Need::CreateDatabases(message) | Need::Superuser(message) | Need::Member(_, message) => denied(*message),
             Need::Comment(role) if view.role(*role).is_some_and(|role| role.superuser) => denied("must be superuser"),
             Need::Comment(role)
                 if view.role(actor.role).is_some_and(|own| own.record.createrole_needs_admin())

@@ -39,6 +39,8 @@ fn standalone(kind: &StatementKind) -> Option<&'static str> {
         StatementKind::Definition(it) if matches!(**it, Definition::Reindex { concurrently: true, .. }) => {
             Some("REINDEX CONCURRENTLY")
         }
+        StatementKind::Definition(it) if let Definition::ReindexAll(scope) = &**it => Some(scope.statement()),
+        StatementKind::Definition(it) if matches!(**it, Definition::Cluster { table: None, .. }) => Some("CLUSTER"),
         StatementKind::Sql(tree) => match &**tree {
             Tree::CreateIndex(index) if index.concurrently => Some("CREATE INDEX CONCURRENTLY"),
             _ => None,

@@ -277,6 +277,11 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "create" | "alter" | "drop" if cursor.is_word(1, "subscription") => {
             crate::statement::subscription::statement(cursor)
         }
+        "create" | "alter" | "drop" if cursor.is_word(1, "statistics") => {
+            crate::statement::statistics::statement(cursor)
+        }
+        "cluster" => after(cursor, crate::statement::tuning::cluster),
+        "checkpoint" => after(cursor, |_| Ok(StatementKind::Definition(Box::new(definition::Definition::Checkpoint)))),
         "reindex" => after(cursor, crate::statement::reindex::reindex),
         "alter" if is_split(cursor) => split(cursor),
         "create" | "alter" | "drop" if routine::is_about_routines(cursor) => routine::statement(cursor),
@@ -336,7 +341,7 @@ impl OrSpanOf for Error {
 fn unsupported(word: &str) -> Option<Error> {
     let hint = match word {
         "security" => "There are no security labels.",
-        "cluster" | "checkpoint" | "load" | "import" => "Storage takes care of itself.",
+        "load" | "import" => "Storage takes care of itself.",
 
         _ => return None,
     };

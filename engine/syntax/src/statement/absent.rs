@@ -8,7 +8,7 @@ use sqlparser::ast::{DataType, ObjectName};
 use sqlparser::tokenizer::Token;
 
 /// The command tags; the words after DROP name the kind.
-const TAGS: [&str; 20] = [
+const TAGS: [&str; 19] = [
     "DROP ACCESS METHOD",
     "DROP CAST",
     "DROP CONVERSION",
@@ -21,7 +21,6 @@ const TAGS: [&str; 20] = [
     "DROP OPERATOR",
     "DROP RULE",
     "DROP SERVER",
-    "DROP STATISTICS",
     "DROP TABLESPACE",
     "DROP TEXT SEARCH CONFIGURATION",
     "DROP TEXT SEARCH DICTIONARY",

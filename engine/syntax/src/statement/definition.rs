@@ -6,8 +6,9 @@
 use super::StatementKind;
 use super::access::{self, Access, Grant, GrantedOn};
 use super::sequence::{SequenceClauses, number, sequence_clause};
+use super::tuning::{column_hint, index_hint};
 use crate::lex::token_cursor::Cursor;
-use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::error::{Error, Result};
 use sqlparser::ast::{self, ObjectName};
 use sqlparser::tokenizer::Token;
 
@@ -96,6 +97,15 @@ pub enum Definition {
         of_table: bool,
         concurrently: bool,
     },
+    /// REINDEX SCHEMA, DATABASE or SYSTEM.
+    ReindexAll(crate::ReindexScope),
+    Statistics(crate::StatisticsStatement),
+    /// CLUSTER; without a table, of all that the role owns.
+    Cluster {
+        table: Option<ObjectName>,
+        index: Option<String>,
+    },
+    Checkpoint,
     DropAbsent(crate::DropAbsent),
     /// Routines and triggers, CALL and DO.
     Routine(crate::RoutineStatement),
@@ -144,6 +154,7 @@ pub enum Commented {
     /// A database.
     Database(ast::Ident),
     Collation(ObjectName),
+    Statistics(ObjectName),
     Extension(ast::Ident),
     Publication(String),
     /// A role.
@@ -196,6 +207,10 @@ pub enum TableAction {
     /// An action that only tunes PostgreSQL's storage or statistics, and has no effect here. It holds the column, if it
     /// names one.
     StorageHint(Option<ast::Ident>),
+    /// CLUSTER ON this index.
+    ClusterOn(String),
+    /// ALTER COLUMN ... SET STATISTICS of an index, with the number of the key.
+    KeyStatistics(i64),
 }
 
 fn definition(definition: Definition) -> Result<StatementKind> {
@@ -230,6 +245,10 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
         if let Some(setting) = access::database_setting(cursor, &name)? {
             return Ok(Some(setting));
         }
+        // Each index records the version of its own keys, so the database has none to change.
+        if cursor.eat("refresh collation version") {
+            return definition(Definition::DatabaseOptions { name, options: Vec::new() }).map(Some);
+        }
         if ["with", "is_template", "allow_connections", "connection"].iter().any(|word| cursor.is_word(0, word)) {
             return definition(Definition::DatabaseOptions { name, options: database_options(cursor)? }).map(Some);
         }
@@ -259,6 +278,10 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
             }
             definition(Definition::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
+        "SEQUENCE" if cursor.eat("set logged") || cursor.eat("set unlogged") => {
+            let actions = vec![TableAction::StorageHint(None)];
+            definition(Definition::AlterTable { kind, name, if_exists, only, actions }).map(Some)
+        }
         "SEQUENCE" => {
             let mut clauses = SequenceClauses::default();
             while sequence_clause(cursor, &mut clauses)? {}
@@ -267,7 +290,7 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
             }
             definition(Definition::AlterSequence { name, if_exists, clauses }).map(Some)
         }
-        _ if cursor.is_word(0, "set") || cursor.is_word(0, "reset") => {
+        _ if ["set", "reset", "alter"].iter().any(|word| cursor.is_word(0, word)) => {
             let mut actions = Vec::new();
             while actions.is_empty() || cursor.eat_token(&Token::Comma) {
                 let refusal = || {
@@ -276,7 +299,10 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
                         "Use RENAME TO, SET (...) or RESET (...).",
                     )
                 };
-                actions.push(options_action(cursor)?.ok_or_else(refusal)?);
+                actions.push(match options_action(cursor)? {
+                    Some(action) => action,
+                    None => index_hint(cursor)?.ok_or_else(refusal)?,
+                });
             }
             definition(Definition::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
@@ -318,8 +344,7 @@ fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
         return Ok(action);
     }
     if cursor.eat("cluster on") {
-        ident(cursor)?;
-        return Ok(TableAction::StorageHint(None));
+        return cursor.name().map(TableAction::ClusterOn);
     }
     if cursor.eat("set without cluster") || cursor.eat("set without oids") {
         return Ok(TableAction::StorageHint(None));
@@ -373,24 +398,6 @@ fn new_type(cursor: &mut Cursor<'_>) -> Result<TableAction> {
     Ok(TableAction::Sql(Box::new(ast::AlterTableOperation::AlterColumn { column_name, op })))
 }
 
-fn column_hint(cursor: &mut Cursor<'_>, column: ast::Ident) -> Result<TableAction> {
-    if cursor.eat("set statistics") {
-        number(cursor)?;
-    } else if cursor.eat("set storage") {
-        let name = cursor.name()?;
-        if !["plain", "external", "extended", "main", "default"].contains(&name.as_str()) {
-            let message = format!("invalid storage type \"{name}\"");
-            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
-        }
-    } else if cursor.eat("set compression") {
-        cursor.name()?;
-    } else {
-        cursor.take();
-        skip_parentheses(cursor)?;
-    }
-    Ok(TableAction::StorageHint(Some(column)))
-}
-
 fn identity_action(cursor: &mut Cursor<'_>, column: ast::Ident) -> Result<TableAction> {
     if cursor.eat("drop expression") {
         return Ok(TableAction::DropExpression { column, if_exists: cursor.eat("if exists") });
@@ -427,20 +434,6 @@ fn always(cursor: &mut Cursor<'_>) -> Result<bool> {
         return Ok(true);
     }
     cursor.expect("by default").map(|()| false)
-}
-
-fn skip_parentheses(cursor: &mut Cursor<'_>) -> Result<()> {
-    cursor.expect_token(&Token::LParen)?;
-    let mut depth = 1;
-    while depth > 0 {
-        match cursor.take().map(|token| &token.token) {
-            Some(Token::LParen) => depth += 1,
-            Some(Token::RParen) => depth -= 1,
-            Some(_) => {}
-            None => return Err(cursor.unexpected()),
-        }
-    }
-    Ok(())
 }
 
 /// CREATE DATABASE.
@@ -516,6 +509,7 @@ pub(crate) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "schema" => Commented::Schema(ident(cursor)?),
         "database" => Commented::Database(ident(cursor)?),
         "collation" => Commented::Collation(cursor.object_name()?),
+        "statistics" => Commented::Statistics(cursor.object_name()?),
         "extension" => Commented::Extension(ident(cursor)?),
         "publication" => Commented::Publication(cursor.name()?),
         "role" => Commented::Role(ident(cursor)?),

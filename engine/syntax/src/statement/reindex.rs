@@ -7,6 +7,27 @@ use crate::lex::token_cursor::Cursor;
 use quorate_types::error::{Error, Result};
 use sqlparser::tokenizer::Token;
 
+/// The objects of a REINDEX that names no relation.
+#[derive(Clone, Debug)]
+pub enum ReindexScope {
+    Schema(String),
+    /// The current database, perhaps with its name.
+    Database(Option<String>),
+    /// The system tables of the current database, likewise.
+    System(Option<String>),
+}
+
+impl ReindexScope {
+    /// The words that begin the statement.
+    pub fn statement(&self) -> &'static str {
+        match self {
+            ReindexScope::Schema(_) => "REINDEX SCHEMA",
+            ReindexScope::Database(_) => "REINDEX DATABASE",
+            ReindexScope::System(_) => "REINDEX SYSTEM",
+        }
+    }
+}
+
 /// Parses what follows REINDEX.
 pub(crate) fn reindex(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let mut concurrently = false;
@@ -28,8 +49,25 @@ pub(crate) fn reindex(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     }
     let of_table = cursor.eat("table");
     if !of_table && !cursor.eat("index") {
-        return Err(Error::unsupported("this form of REINDEX is not supported", "Use REINDEX INDEX or REINDEX TABLE."));
+        return Ok(StatementKind::Definition(Box::new(Definition::ReindexAll(scope(cursor, concurrently)?))));
     }
     concurrently |= cursor.eat("concurrently");
     Ok(StatementKind::Definition(Box::new(Definition::Reindex { name: cursor.object_name()?, of_table, concurrently })))
+}
+
+/// The indexes of a scope are built beside writers with or without CONCURRENTLY.
+fn scope(cursor: &mut Cursor<'_>, concurrently: bool) -> Result<ReindexScope> {
+    if cursor.eat("schema") {
+        cursor.eat("concurrently");
+        return cursor.name().map(ReindexScope::Schema);
+    }
+    let is_system = cursor.eat("system");
+    if !is_system {
+        cursor.expect("database")?;
+    }
+    if (cursor.eat("concurrently") || concurrently) && is_system {
+        return Err(Error::unsupported("cannot reindex system catalogs concurrently", "Leave CONCURRENTLY out."));
+    }
+    let name = (!cursor.at_end()).then(|| cursor.name()).transpose()?;
+    Ok(if is_system { ReindexScope::System(name) } else { ReindexScope::Database(name) })
 }

@@ -5,7 +5,7 @@
 //!   before the rows   schemas; extensions; collations; types, routines, sequences, tables with their keys and checks, views: each behind those
 //!                     that it needs
 //!   after the rows    identities, owners of sequences, indexes, foreign keys and NOT VALID checks, triggers, comments, REFRESH,
-//!                     policies, replica identities, publications
+//!                     statistics objects, policies, replica identities, publications
 //! ```
 //! So tables may refer to each other. Objects are keyed by their names as SQL writes them.
 
@@ -27,6 +27,14 @@ const OPTIONS: &str = "SELECT coalesce(k.conrelid, c.oid)::regclass::text, forma
         CASE c.relkind WHEN 'r' THEN 'TABLE' ELSE 'INDEX' END, c.oid::regclass::text, array_to_string(c.reloptions, ', ')) \
     FROM pg_class c LEFT JOIN pg_constraint k ON k.conindid = c.oid AND k.contype IN ('p', 'u') \
     WHERE c.reloptions IS NOT NULL AND (c.relkind = 'r' OR c.relkind = 'i' AND k.oid IS NOT NULL) ORDER BY 2";
+
+/// The statistics objects of each table, with their targets and comments.
+const STATISTICS: &str = "SELECT stxrelid::regclass::text, statement FROM pg_statistic_ext s, \
+    LATERAL (SELECT format('%s.%I', stxnamespace::regnamespace, stxname), obj_description(s.oid, 'pg_statistic_ext')) o (name, comment), \
+    LATERAL (VALUES (1, pg_get_statisticsobjdef(s.oid)), \
+        (2, 'ALTER STATISTICS ' || name || ' SET STATISTICS ' || nullif(stxstattarget, -1)), \
+        (3, 'COMMENT ON STATISTICS ' || name || ' IS ' || quote_literal(comment))) v (step, statement) \
+    WHERE statement IS NOT NULL ORDER BY name, step";
 
 #[derive(Default)]
 pub(super) struct Definitions {
@@ -67,6 +75,7 @@ impl Definitions {
         all.routines(shell, &dependencies, patterns.is_empty())?;
         all.types(shell, &dependencies, patterns.is_empty())?;
         all.append(shell, OPTIONS)?;
+        all.append(shell, STATISTICS)?;
         all.comments(shell)?;
         all.views(shell, &dependencies)?;
         all.append(shell, super::partitions::POLICIES)?;
@@ -140,6 +149,7 @@ impl Definitions {
         let sql = format!(
             "SELECT quote_ident(n.nspname), o.name FROM pg_namespace n LEFT JOIN ( \
                  SELECT relnamespace AS id, oid::regclass::text AS name FROM pg_class \
+                 UNION ALL SELECT stxnamespace, stxrelid::regclass::text FROM pg_statistic_ext \
                  UNION ALL SELECT typnamespace, format_type(oid, NULL) FROM pg_type \
                UNION ALL SELECT pronamespace, oid::regprocedure::text FROM pg_proc WHERE oid >= 16384) o ON o.id = n.oid \
              WHERE {OURS} AND n.nspname <> 'public' AND n.nspname !~ '^pg_'"

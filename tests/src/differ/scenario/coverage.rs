@@ -24,6 +24,7 @@ macro_rules! kinds {
 }
 
 const EVERY_STORY: Coverage = Excused("each story runs in a database that the tester makes and drops");
+const ONLY_RECORDED: Coverage = Excused("a statistics object changes no result; `statistics_objects.sql` covers it");
 const TWO_PHASES: Coverage = Excused("PostgreSQL has them off by default; the workload `prepared` covers them");
 
 kinds! {
@@ -38,6 +39,7 @@ kinds! {
         Extension => Made(&["CREATE EXTENSION"]),
         Collation => Made(&["CREATE COLLATION"]),
         Publication => Made(&["CREATE PUBLICATION"]),
+        Statistics => ONLY_RECORDED,
     }
     Ddl {
         Nothing => Made(&["DROP TABLE IF EXISTS missing"]),
@@ -47,6 +49,7 @@ kinds! {
         SetTemplate => Excused("the tester could not drop a database that a story has made a template"),
         CreateExtension => Made(&["CREATE EXTENSION"]),
         CreateCollation => Made(&["CREATE COLLATION"]),
+        Statistics => ONLY_RECORDED,
         Publication => Made(&["CREATE PUBLICATION", "ALTER PUBLICATION"]),
         DropDatabase => EVERY_STORY,
         OnCommit => Made(&["CREATE TEMP TABLE % ON COMMIT"]),

@@ -150,7 +150,10 @@ impl Copier<'_> {
         };
         for (id, descriptor) in &mut self.descriptors {
             let name = descriptor.name();
-            if *id != root && name.kind == NameKind::Relation && !choice.needed.contains(id) {
+            if *id != root
+                && matches!(name.kind, NameKind::Relation | NameKind::Statistics)
+                && !choice.needed.contains(id)
+            {
                 descriptor.set_name(Name { text: free(name.clone()), ..name.clone() });
             }
             if let Descriptor::Table(table) = descriptor {

@@ -91,8 +91,11 @@ fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -
     let mut lost = BTreeSet::new();
     while let Some(used) = waiting.pop() {
         // Subscribers have kept the rows, so a table does not return to its publications.
-        let stays_lost =
-            |edge: &Dependency| edge.tie == Tie::Normal || then.publication_of_entry(edge.user.id).is_some();
+        let stays_lost = |edge: &Dependency| {
+            edge.tie == Tie::Normal
+                || then.publication_of_entry(edge.user.id).is_some()
+                || matches!(then.descriptor(edge.user.id), Some(Shared::Statistics(_)))
+        };
         for user in then.users_of(used).filter(stays_lost).map(|edge| edge.user) {
             let is_own = then.holder(user.id).is_some_and(|holder| restored.contains(&holder.id()));
             if !is_own && is_lost(now, user) && lost.insert(user) {

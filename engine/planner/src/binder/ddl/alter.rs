@@ -64,10 +64,18 @@ impl Binder<'_> {
             return Ok(Ddl::Nothing);
         }
         if let Relation::Index(table, id) = &relation
-            && actions.iter().all(|action| matches!(action, TableAction::Options { .. }))
+            && actions.iter().all(|action| {
+                matches!(
+                    action,
+                    TableAction::Options { .. } | TableAction::KeyStatistics(_) | TableAction::StorageHint(None)
+                )
+            })
         {
             let (mut seen, mut planned) = (Table::clone(table), Vec::new());
             for action in actions {
+                if let TableAction::KeyStatistics(key) = action {
+                    self.key_statistics(table.index(*id), *key)?;
+                }
                 let TableAction::Options { options, resets } = action else { continue };
                 let change = self.alter_storage((&seen, seen.index(*id)), options, *resets)?;
                 foresee(&mut seen, &change);
@@ -152,6 +160,8 @@ impl Binder<'_> {
             TableAction::AlterConstraint { name, characteristics } => {
                 self.alter_constraint(table, name, characteristics.as_ref()).map(Some)
             }
+            TableAction::ClusterOn(index) => self.cluster_on(table, index).map(|()| None),
+            TableAction::KeyStatistics(key) => self.key_statistics(None, *key).map(|()| None),
             TableAction::StorageHint(None) => Ok(None),
             TableAction::StorageHint(Some(column)) => self.altered(table, column).map(|_| None),
             TableAction::AddIdentity { column, always, clauses } => {
@@ -491,7 +501,10 @@ fn pass_of(action: &TableAction) -> Pass {
         TableAction::Options { options: _, resets: _ }
         | TableAction::AlterConstraint { name: _, characteristics: _ } => Pass::Last,
         TableAction::AddIdentity { column: _, always: _, clauses: _ } => Pass::Other,
-        TableAction::SetIdentity { column: _, always: _, clauses: _ } | TableAction::StorageHint(_) => Pass::Last,
+        TableAction::SetIdentity { column: _, always: _, clauses: _ }
+        | TableAction::StorageHint(_)
+        | TableAction::ClusterOn(_)
+        | TableAction::KeyStatistics(_) => Pass::Last,
         TableAction::Sql(operation) => match &**operation {
             Op::DropColumn { has_column_keyword: _, column_names: _, if_exists: _, drop_behavior: _ }
             | Op::DropConstraint { if_exists: _, name: _, drop_behavior: _ }

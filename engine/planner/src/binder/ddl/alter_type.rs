@@ -165,6 +165,7 @@ impl Binder<'_> {
             None => error,
         })?;
         self.check_indexes(after, name.span)?;
+        self.check_statistics(after)?;
         let foreign_keys = self.links_from(&std::sync::Arc::new(after.clone()), Some(places))?;
         let mut referenced_by = self.links_to(after, Some(places))?;
         let ends = foreign_keys.iter().map(|check| (&check.key, after, &*check.parent));

@@ -52,6 +52,7 @@ impl Binder<'_> {
                 (domain.checks[super::domain::place_of(&domain, name)?].id, 0)
             }
             Commented::Collation(name) => (self.owned_collation(name)?.id, 0),
+            Commented::Statistics(name) => (self.owned_statistics(name)?.id, 0),
             Commented::Publication(name) => (self.owned_publication(name)?.id, 0),
             Commented::Routine(name) => (self.owned_routine(name)?.id, 0),
             Commented::Trigger(name, table) => {

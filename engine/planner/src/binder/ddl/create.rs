@@ -54,6 +54,7 @@ impl Binder<'_> {
         copies.iter().try_for_each(|copy| self.copy_indexes(copy, &mut table, &mut made, &mut taken))?;
         self.other_constraints(&table, create, &mut made, &mut taken)?;
         copies.iter().try_for_each(|copy| self.copy_checks(copy, &table, &mut made))?;
+        copies.iter().for_each(|copy| self.copy_statistics(copy, &table, &mut made));
         made.foreign_keys.iter().try_for_each(|key| generated::refuse_actions(&table, key))?;
         table.all_indexes().try_for_each(|key| generated::refuse_virtual(&table, "keys", &key.used_columns()))?;
         made.columns = table.columns;

@@ -189,10 +189,8 @@ impl Binder<'_> {
         for (table, actions) in steps {
             for action in actions {
                 let AlterAction::Reindex(index) = action else { continue };
-                // The second index would be checked like a constraint, but at another time than the first.
-                let fits = index.exclusion.is_empty() && !index.deferral.is_deferrable();
                 let message = format!("index \"{}\" cannot be rebuilt concurrently", index.name);
-                match (fits, of_table) {
+                match (index.fits_concurrent_rebuild(), of_table) {
                     (true, _) if index.ready || !of_table => indexes.push((table.clone(), index)),
                     (_, true) => self.notices.push((SqlState::FEATURE_NOT_SUPPORTED, format!("{message}, skipping"))),
                     (_, false) => return Err(Error::unsupported(message, "Leave CONCURRENTLY out.")),

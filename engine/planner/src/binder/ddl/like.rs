@@ -1,11 +1,11 @@
 //! `CREATE TABLE (LIKE source INCLUDING ...)`: copies the columns of a relation, with their defaults, constraints and
 //! indexes.
 
-use super::key::{has_constraint, index_column_names};
+use super::key::{has_constraint, index_column_names, numbered};
 use crate::binder::Binder;
 use crate::binder::scope::name_span;
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{Column, ColumnId, Index, OF_CONSTRAINT, Relation, Table};
+use crate::catalog::{Column, ColumnId, Index, OF_CONSTRAINT, Relation, StatisticsObject, Table};
 use crate::parser::Like;
 use crate::plan::Need;
 use crate::plan::ddl::{CommentOn, CreateTable, NewCheck};
@@ -162,6 +162,27 @@ impl Binder<'_> {
             made.checks.push(NewCheck { name, expression, condition, is_not_null: false });
         }
         Ok(())
+    }
+
+    /// Copies the statistics objects of the source, under names of the new table.
+    pub(super) fn copy_statistics(&self, copy: &Copy<'_>, table: &Table, made: &mut CreateTable) {
+        let (catalog, copied) = (self.context.catalog, &mut made.copied.statistics);
+        for old in catalog.statistics_objects_of(copy.source.id).filter(|_| copy.like.includes("statistics")) {
+            let names = old.columns.iter().filter_map(|id| Some(copy.source.column(*id)?.name.as_str()));
+            let keys = Vec::from_iter(names.chain(old.expressions.iter().map(|_| "expr"))).join("_");
+            let is_taken = |name: &str| {
+                catalog.statistics_object_in(table.schema, name).is_some() || copied.iter().any(|it| it.0.name == name)
+            };
+            let new = StatisticsObject {
+                name: numbered(&table.name, Some(&keys), "stat", &is_taken),
+                columns: old.columns.iter().map(|id| copy.id_of(*id)).collect(),
+                expressions: old.expressions.iter().map(|text| text.with_columns(&|id| copy.id_of(id))).collect(),
+                kinds: old.kinds.clone(),
+                ..StatisticsObject::default()
+            };
+            let comment = catalog.comment(old.id, 0).filter(|_| copy.like.includes("comments"));
+            copied.push((new, comment.map(str::to_owned)));
+        }
     }
 
     fn copy_comment(&self, copy: &Copy<'_>, (object, part): (u32, u32), on: CommentOn, made: &mut CreateTable) {

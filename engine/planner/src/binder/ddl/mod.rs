@@ -5,10 +5,11 @@
 //!   columns       generated.rs, identity.rs
 //!   constraints   key.rs (PRIMARY KEY, UNIQUE), key_change.rs, constraint.rs (CHECK, foreign keys), not_null.rs
 //!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX), index_vector.rs,
-//!                 split.rs (SPLIT AT)
-//!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs, collation.rs
+//!                 split.rs (SPLIT AT), reindex_all.rs
+//!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs, collation.rs, statistics.rs
 //!   replication   publication.rs, publication_entry.rs, replica_identity.rs
 //!   any object    drop.rs (DROP and TRUNCATE), comment.rs
+//!   no effect     tuning.rs (CLUSTER, CHECKPOINT)
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
 //! the like, SET STORAGE, STATISTICS and COMPRESSION, CLUSTER ON, TABLESPACE pg_default), CONCURRENTLY,
@@ -41,11 +42,14 @@ mod like;
 pub(super) mod not_null;
 mod publication;
 mod publication_entry;
+mod reindex_all;
 mod replica_identity;
 mod sequence;
 mod split;
+mod statistics;
 mod storage;
 mod temporary;
+mod tuning;
 mod user_type;
 
 use super::access::role_spec;
@@ -138,6 +142,10 @@ impl Binder<'_> {
                 let ddl = self.reindex(name, *of_table)?;
                 if *concurrently { self.beside_writers(ddl, *of_table)? } else { ddl }
             }
+            Definition::ReindexAll(scope) => self.reindex_all(scope)?,
+            Definition::Statistics(statement) => self.statistics_statement(statement)?,
+            Definition::Cluster { table, index } => return self.cluster(table.as_ref(), index.as_deref()),
+            Definition::Checkpoint => return Ok(self.checkpoint()),
             Definition::DropAbsent(statement) => self.drop_absent(statement)?,
             Definition::Access(statement) => self.access(statement),
             Definition::Rights(grant, on) => self.grant_rights(grant, on)?,

@@ -33,6 +33,7 @@ pub fn resolve_again(
         | Descriptor::Role(_)
         | Descriptor::Collation(_)
         | Descriptor::Extension(_)
+        | Descriptor::Statistics(_)
         // A row filter has all its references from the start, and keeps the types of its columns.
         | Descriptor::Publication(_) => {}
     }

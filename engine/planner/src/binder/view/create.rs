@@ -202,7 +202,7 @@ impl Binder<'_> {
         let Some(view) = &table.view else { return Ok(()) };
         let fits = match action {
             TableAction::Options { .. } => true,
-            TableAction::StorageHint(_) => view.materialized,
+            TableAction::StorageHint(_) | TableAction::ClusterOn(_) => view.materialized,
             TableAction::Sql(operation) => match &**operation {
                 Op::RenameColumn { old_column_name: _, new_column_name: _ } | Op::OwnerTo { new_owner: _ } => true,
                 Op::AlterColumn { column_name: _, op: A::SetDefault { value: _ } | A::DropDefault } => {

@@ -18,7 +18,7 @@ const LATER_FUNCTIONS: &str = "_pg_char_octet_length _pg_datetime_precision _pg_
 /// Whether these nodes know all types, extensions, functions, and kinds of routines and indexes that a descriptor names.
 pub(super) fn knows_all_of(descriptor: &Descriptor) -> bool {
     let knows_own = match descriptor {
-        Descriptor::Collation(_) | Descriptor::Publication(_) => false,
+        Descriptor::Collation(_) | Descriptor::Publication(_) | Descriptor::Statistics(_) => false,
         Descriptor::Database(database) => !database.is_template,
         Descriptor::Table(table) => table.indexes.iter().all(Index::is_of_version_4),
         Descriptor::Extension(extension) => is_listed(EXTENSIONS, &extension.name),

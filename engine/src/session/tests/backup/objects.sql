@@ -47,3 +47,4 @@ INSERT INTO shop.log VALUES ('2019-05-05', 'opened');
 ALTER TABLE shop.customers ADD COLUMN level shop.mood DEFAULT 'sad';
 CREATE VIEW shop.sales AS SELECT c.name, sum(o.total) AS total FROM shop.orders o JOIN shop.customers c ON c.id = o.customer GROUP BY c.name;
 CREATE MATERIALIZED VIEW shop.best AS SELECT * FROM shop.sales;
+CREATE STATISTICS shop.spending (mcv) ON customer, (total * 2) FROM shop.orders;

@@ -1,0 +1,33 @@
+//! Writes the objects of CREATE STATISTICS.
+
+use super::definition::settled;
+use super::writer::Writer;
+use quorate_planner::catalog::{Descriptor, StatisticsObject, TableId};
+use quorate_planner::plan::ddl::Copied;
+use quorate_types::error::Result;
+
+/// Creates an object that has no id, or replaces the one that has it. Returns the id.
+pub async fn put(writer: &mut Writer<'_, '_>, object: &StatisticsObject) -> Result<u32> {
+    let mut object = object.clone();
+    if object.id == 0 {
+        (object.schema, object.id) = (writer.schema(object.schema).await?, writer.id().await?);
+        writer.rely_on(object.table.0).await?;
+        for text in &mut object.expressions {
+            *text = settled(writer, text).await?;
+        }
+    }
+    let id = object.id;
+    writer.put(Descriptor::Statistics(object)).await.map(|()| id)
+}
+
+/// Gives a new table the objects that LIKE has copied.
+pub async fn add_copied(writer: &mut Writer<'_, '_>, table: TableId, copied: &Copied) -> Result<()> {
+    let schema = writer.table(table)?.schema;
+    for (object, comment) in &copied.statistics {
+        let id = put(writer, &StatisticsObject { schema, table, ..object.clone() }).await?;
+        if comment.is_some() {
+            writer.set_comment(id, 0, comment.as_deref());
+        }
+    }
+    Ok(())
+}

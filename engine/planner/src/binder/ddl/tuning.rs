@@ -1,0 +1,105 @@
+//! Statements that tune PostgreSQL's storage, and have nothing to do here: CLUSTER, CHECKPOINT, and SET STATISTICS of an index.
+//! Their names and rights are checked as in PostgreSQL, and a notice says what was not done.
+
+use crate::binder::scope::name_span;
+use crate::binder::{Binder, Bound};
+use crate::catalog::rights::CHECKPOINTER;
+use crate::catalog::{Index, IndexMethod, Relation, Table};
+use crate::plan::{Need, PlanBody};
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast;
+
+const NOT_CLUSTERED: &str = "no rows are moved: a table is always stored in the order of its primary key";
+
+impl Binder<'_> {
+    pub(super) fn checkpoint(&mut self) -> Bound {
+        self.tag = "CHECKPOINT";
+        let refusal = "must be superuser or have privileges of pg_checkpoint to do CHECKPOINT";
+        self.need(Need::Member(CHECKPOINTER, refusal));
+        self.left_undone(
+            "no checkpoint is taken: commits are already durable, and each node shortens its log by itself",
+        );
+        Bound::Body(PlanBody::Nothing)
+    }
+
+    pub(super) fn cluster(&mut self, name: Option<&ast::ObjectName>, index: Option<&str>) -> Result<Bound> {
+        self.tag = "CLUSTER";
+        if let Some(name) = name {
+            let relation = self.relation(name)?;
+            self.need(Need::Maintain(relation.oid()));
+            match &relation {
+                Relation::Table(table) if table.plain_view().is_none() => {
+                    index.map_or(Ok(()), |index| self.check_clusterable(table, index))?;
+                }
+                _ => {
+                    let message = format!("\"{}\" is not a table or materialized view", relation.name());
+                    return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
+                }
+            }
+        }
+        self.left_undone(NOT_CLUSTERED);
+        Ok(Bound::Body(PlanBody::Nothing))
+    }
+
+    /// ALTER TABLE ... CLUSTER ON.
+    pub(super) fn cluster_on(&mut self, table: &Table, index: &str) -> Result<()> {
+        // An earlier action of the statement may have made the index.
+        if table.all_indexes().all(|known| known.name != index) {
+            self.check_clusterable(table, index)?;
+        }
+        self.left_undone(
+            "the index is not marked for CLUSTER: a table is always stored in the order of its primary key",
+        );
+        Ok(())
+    }
+
+    fn check_clusterable(&self, table: &Table, name: &str) -> Result<()> {
+        let index = match self.context.catalog.relation_in(table.schema, name) {
+            Some(Relation::Index(owner, id)) if owner.id == table.id => table.index(id),
+            Some(_) => None,
+            None => {
+                let message = format!("index \"{name}\" for table \"{}\" does not exist", table.name);
+                return Err(Error::new(SqlState::UNDEFINED_OBJECT, message));
+            }
+        };
+        let message = match index {
+            None => {
+                let message = format!("\"{name}\" is not an index for table \"{}\"", table.name);
+                return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message));
+            }
+            Some(index) if !matches!(index.method, IndexMethod::Btree | IndexMethod::Gist) => {
+                format!("cannot cluster on index \"{name}\" because access method does not support clustering")
+            }
+            Some(index) if index.predicate.is_some() => format!("cannot cluster on partial index \"{name}\""),
+            Some(_) => return Ok(()),
+        };
+        Err(Error::unsupported(message, "Name an ordered index of all rows."))
+    }
+
+    /// ALTER INDEX ... SET STATISTICS of the key with this number.
+    pub(super) fn key_statistics(&mut self, index: Option<&Index>, number: i64) -> Result<()> {
+        let Some(index) = index else {
+            return Err(Error::unsupported("cannot refer to non-index column by number", "Name the column."));
+        };
+        let place = usize::try_from(number).ok().and_then(|number| number.checked_sub(1));
+        match place.and_then(|place| index.keys().nth(place)) {
+            Some((_, Some(_))) => {
+                self.left_undone("the statistics target is not kept: ANALYZE chooses the size of its sample");
+                Ok(())
+            }
+            Some((_, None)) => {
+                let message = format!("cannot alter statistics on a non-expression column of index \"{}\"", index.name);
+                Err(Error::unsupported(message, "Alter statistics on table column instead."))
+            }
+            None => {
+                let message = format!("column number {number} of relation \"{}\" does not exist", index.name);
+                Err(Error::new(SqlState::UNDEFINED_COLUMN, message))
+            }
+        }
+    }
+
+    /// Tells the client what the statement does not do.
+    pub(super) fn left_undone(&mut self, message: &str) {
+        self.notices.push((SqlState::SUCCESSFUL_COMPLETION, message.to_owned()));
+    }
+}
