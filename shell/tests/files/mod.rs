@@ -151,7 +151,9 @@ fn import_takes_the_names_of_rows_from_pandas_and_r() {
     let rows = ["id:1,name:NA,score:1.5,day:null", "id:2,name:Bob,score:null,day:null"];
     assert_imports(pandas, "0 s", &rows, "field 1 has no name in the header, and was left out");
     assert_imports("\"\",\"mpg\"\n\"Fiat\",32.5\n", "0 m", &["model:Fiat,mpg:32.5"], "loaded into column \"model\"");
-    assert_imports("a,,b\n1,2,3\n", "0 new", &[], "field 2 of the header has no name");
+    assert_imports("a,,b\n1,2,3\n", "0 new", &["a:1,column2:2,b:3"], "");
+    assert_imports("a;A;a_2;a;;\r\n1;2;3;4;;\r\n", "0 new", &["a:1,a_3:2,a_2:3,a_4:4"], "");
+    assert_imports("Report,,,2026\na,b,c,d\n", "0 new", &[], "field 2 of the header has no name");
     assert_imports("\"a\"\t\"b\"\n\"1\"\t2\t3\n", "0 new", &[], "line 2 has 3 fields instead of 2");
 }
 

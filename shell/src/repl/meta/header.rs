@@ -10,6 +10,10 @@
 
 use crate::client::SqlError;
 use crate::repl::csv::{Kind, SKIP_TITLE};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The bytes of a name that the server keeps.
+const MAX_NAME: usize = 63;
 
 /// A column that takes values.
 #[derive(Clone, Debug)]
@@ -38,15 +42,30 @@ pub(super) fn default_name(at: usize) -> String {
 pub(super) fn new_columns(fields: &[String]) -> Result<Vec<Column>, SqlError> {
     let fields = without_trailing(fields);
     expect_names(fields)?;
-    let mut names: Vec<String> = fields.iter().map(|name| name.to_ascii_lowercase()).collect();
-    for at in 0..unnamed(fields) {
-        let mut name = default_name(at);
-        while names.contains(&name) {
-            name.push('_');
-        }
-        names[at] = name;
+    Ok(distinct_names(fields).into_iter().map(|name| Column { name, kind: Kind::Text, has_default: false }).collect())
+}
+
+/// A name of its own for each field. The second `note` is `note_2`.
+fn distinct_names(fields: &[String]) -> Vec<String> {
+    let cut = |name: &str, room: usize| name[..name.floor_char_boundary(MAX_NAME - room)].to_owned();
+    let written: Vec<String> = fields.iter().map(|field| cut(&field.to_ascii_lowercase(), 0)).collect();
+    let (mut taken, mut counts) = (BTreeSet::from_iter(written.clone()), BTreeMap::new());
+    let mut names = Vec::with_capacity(written.len());
+    for (at, field) in written.iter().enumerate() {
+        let count: &mut usize = counts.entry(field).or_default();
+        *count += 1;
+        let name = if field.is_empty() {
+            std::iter::successors(Some(default_name(at)), |name| Some(format!("{name}_")))
+                .find(|it| taken.insert(it.clone()))
+        } else if *count > 1 {
+            let suffixes = (*count..usize::MAX).map(|number| format!("_{number}"));
+            suffixes.map(|suffix| cut(field, suffix.len()) + &suffix).find(|it| taken.insert(it.clone()))
+        } else {
+            None
+        };
+        names.push(name.unwrap_or_else(|| field.clone()));
     }
-    Ok(names.into_iter().map(|name| Column { name, kind: Kind::Text, has_default: false }).collect())
+    names
 }
 
 /// The column of each field, if the fields are a header. With `skip`, a line that is only partly a header is a row.
@@ -73,8 +92,16 @@ pub(super) fn named_columns(
     if skip.is_some() && has_gaps && names.len() < 2 && columns.len() > 1 {
         return Ok(None);
     }
-    let named: Vec<&Column> = names.iter().filter_map(column).collect();
-    if let Some(stranger) = names.iter().find(|name| column(name).is_none()) {
+    let (mut named, mut stranger) = (Vec::<&Column>::new(), None);
+    // A repeated or unnamed field goes to the column that a new table would have for it.
+    for (name, distinct) in names.iter().zip(&distinct_names(fields)[unnamed.len()..]) {
+        let (own, made) = (column(name), columns.iter().find(|column| column.name == *distinct));
+        match own.filter(|own| named.iter().all(|taken| taken.name != own.name)).or(made).or(own) {
+            Some(column) => named.push(column),
+            None => stranger = stranger.or(Some(name)),
+        }
+    }
+    if let Some(stranger) = stranger {
         if skip.is_some() || named.is_empty() {
             return Ok(None);
         }
@@ -94,8 +121,11 @@ pub(super) fn is_like_names(fields: &[String], columns: usize) -> bool {
     fields.iter().take(columns).skip(unnamed(fields)).all(is_name)
 }
 
+/// Fails if a line has at least as many gaps as names, since it is then more likely a title than a header.
 fn expect_names(fields: &[String]) -> Result<(), SqlError> {
-    match (unnamed(fields)..fields.len()).find(|at| fields[*at].is_empty()) {
+    let (gaps, names): (Vec<usize>, Vec<usize>) =
+        (unnamed(fields)..fields.len()).partition(|at| fields[*at].is_empty());
+    match gaps.first().filter(|_| gaps.len() >= names.len()) {
         Some(at) => Err(SqlError::usage(format!("field {} of the header has no name", at + 1))
             .with_hint(format!("Name it in the file. {SKIP_TITLE}"))),
         None => Ok(()),
