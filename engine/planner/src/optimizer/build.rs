@@ -74,6 +74,8 @@ pub(super) struct Planner {
     pub(super) init: Vec<InitPlan>,
     pub(super) indexes: super::scan::computed::Indexes,
     pub(super) nearest_sorts: Vec<super::scan::nearest::NearestSort>,
+    /// The page that the limit which is being planned asks of its sort.
+    pub(super) page: Option<super::scan::nearest_page::Page>,
     pub(super) splits: crate::plan::partition::Splits,
     pub(super) cte_queries: Vec<Option<Query>>,
     /// The WITH queries that are not inlined, and have been rewritten.
@@ -103,6 +105,7 @@ impl Planner {
             spare_projections: 32,
             indexes: Default::default(),
             nearest_sorts: Vec::new(),
+            page: None,
             splits: Default::default(),
             cte_queries: ctes.into_iter().map(Some).collect(),
             cte_rewritten: BTreeSet::new(),
@@ -415,13 +418,18 @@ impl Planner {
         if let Some(limit) = limit.as_ref().filter(|_| conjuncts.is_empty()) {
             self.limit_ranked(&keys, &mut input, limit);
         }
+        let page = self.page.take_if(|page| !page.is_cut && limit.as_ref() == Some(&page.end));
         let nearest = match &limit {
-            Some(limit) => self.nearest_order(&keys, &mut input, limit)?,
+            Some(limit) => self.nearest_order(&keys, &mut input, limit, page.as_ref().map_or(limit, |it| &it.size))?,
             None => None,
         };
         let columns = want.columns.clone();
         let below = match nearest {
-            Some(order) => Want { columns, order, limit: limit.clone(), expected: self.rows_read(want), skipped: 0.0 },
+            Some(order) => {
+                // Each page has the plan of the first.
+                let expected = page.as_ref().map(|it| self.estimator.limit_rows(&it.size)).or(self.rows_read(want));
+                Want { columns, order, limit: limit.clone(), expected, skipped: 0.0 }
+            }
             None => Want {
                 columns,
                 order: order.clone().unwrap_or_default(),
@@ -435,6 +443,8 @@ impl Planner {
         if order.as_ref().is_some_and(|order| access::satisfied(&built.order, order)) {
             return Ok(built);
         }
+        let page =
+            page.filter(|_| self.nearest_sort(&below.order).is_some() && access::satisfied(&built.order, &below.order));
         built = self.first_nearest(built, &below.order, keys.first().map(|key| &key.expr))?;
         let mut lifted = Vec::with_capacity(keys.len());
         for key in keys {
@@ -443,6 +453,9 @@ impl Planner {
         let mut slotted = Vec::with_capacity(lifted.len());
         for key in lifted {
             slotted.push(SortKey { expr: self.slots(key.expr, &built.layout)?, ..key });
+        }
+        if let Some(page) = page {
+            built = self.cut_page(built, page, &slotted);
         }
         let types = built.node.types.clone();
         let rows = built.node.rows;

@@ -6,6 +6,7 @@
 
 use super::build::{Built, Planner, Want, nothing};
 use super::scan::access;
+use super::scan::nearest_page::Page;
 use crate::plan::choices::Rule;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, IndexSpan, JoinKind, Node, NodeKind, Operator, Scan, SortKey};
@@ -46,7 +47,13 @@ impl Planner {
             (below.order, below.expected) = (want.order.clone(), want.expected);
         }
         let below = below.and_exprs(conjuncts.iter().chain(ties.iter().map(|key| &key.expr)));
-        let mut built = self.build(input, Vec::new(), &below)?;
+        let outer_page = std::mem::replace(&mut self.page, Page::of(&input, [&limit, &offset, &below.limit]));
+        let built = self.build(input, Vec::new(), &below);
+        let is_cut = std::mem::replace(&mut self.page, outer_page).is_some_and(|page| page.is_cut);
+        let mut built = built?;
+        if is_cut {
+            return self.filter(built, conjuncts);
+        }
         if is_fence {
             self.estimator.hide_values(&built.layout);
             return self.filter(built, conjuncts);

@@ -29,7 +29,7 @@ impl Distance {
 pub struct Nearest {
     pub index: IndexId,
     pub distance: Distance,
-    /// The rows that LIMIT and OFFSET ask for; a bigint.
+    /// The rows that the first batch is for; a bigint.
     pub wanted: Expr,
     /// The estimated rows of the scan for each of those. Joins and filters above may drop some.
     pub factor: f64,

@@ -6,12 +6,14 @@
 //!   skip.rs        jumps from group to group            search.rs         inverted indexes
 //!   partition.rs   partitioned tables                   prune.rs          which partitions can hold a row
 //!   nearest.rs     vector indexes                       virtual_scan.rs   system tables
+//!   nearest_page.rs   OFFSET over a vector index
 //! ```
 
 pub(super) mod access;
 pub(super) mod computed;
 mod keyset;
 pub(super) mod nearest;
+pub(super) mod nearest_page;
 mod partition;
 mod prune;
 pub(super) mod search;

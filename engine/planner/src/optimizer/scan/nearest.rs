@@ -45,6 +45,8 @@ pub(in crate::optimizer) struct NearestSort {
     column: ColId,
     distance: Distance,
     limit: Expr,
+    /// The rows of the first batch: the limit, or with OFFSET the size of the page.
+    batch: Expr,
     /// Further keys decide between rows at the same distance.
     has_ties: bool,
 }
@@ -129,6 +131,7 @@ impl Planner {
         keys: &[SortKey],
         input: &mut Rel,
         limit: &Expr,
+        batch: &Expr,
     ) -> Result<Option<Order>> {
         let first = keys.first().filter(|key| !key.descending && !key.nulls_first && *key.expr.ty() == Type::Float8);
         let Some(first) = first.filter(|_| self.allows(Rule::VectorIndex) && self.options.index_scans) else {
@@ -152,7 +155,8 @@ impl Planner {
         });
         let Some((column, distance)) = found else { return Ok(None) };
         let id = self.new_col();
-        self.nearest_sorts.push(NearestSort { id, column, distance, limit: limit.clone(), has_ties: keys.len() > 1 });
+        let (limit, batch) = (limit.clone(), batch.clone());
+        self.nearest_sorts.push(NearestSort { id, column, distance, limit, batch, has_ties: keys.len() > 1 });
         Ok(Some(vec![(id, false)]))
     }
 
@@ -252,8 +256,8 @@ impl Planner {
         let nearest = Nearest {
             index,
             distance: sort.distance.clone(),
-            wanted: sort.limit.clone(),
-            factor: first / self.estimator.limit_rows(&sort.limit),
+            wanted: sort.batch.clone(),
+            factor: first / self.estimator.limit_rows(&sort.batch),
             has_ties: sort.has_ties,
             share,
             rows: path.passing,

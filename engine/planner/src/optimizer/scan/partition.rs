@@ -39,7 +39,7 @@ impl Planner {
         // Each partition gives its nearest rows, and the sort above takes the best of all.
         let is_nearest = self.is_nearest_of(&want.order, |id| source.columns.iter().any(|col| col.id == id));
         if is_nearest && later.is_empty() && want.limit.is_some() {
-            (below.order, below.limit) = (want.order.clone(), want.limit.clone());
+            (below.order, below.limit, below.expected) = (want.order.clone(), want.limit.clone(), want.expected);
         }
         let columns: Vec<Col> = source.columns.iter().filter(|col| below.columns.contains(&col.id)).cloned().collect();
         let prunes = self.options.optimizer && split.partitioning.follows_comparisons();
