@@ -4,7 +4,7 @@ use super::writer::Writer;
 use super::{alter, create};
 use crate::eval::Env;
 use quorate_planner::catalog::trigger::Firing;
-use quorate_planner::catalog::{Index, TableId};
+use quorate_planner::catalog::{Index, Table, TableId};
 use quorate_planner::plan::Ddl;
 use quorate_planner::plan::ddl::{AlterAction, KeyChange};
 use quorate_planner::plan::partition::PartitionDdl;
@@ -50,6 +50,23 @@ pub async fn apply(writer: &mut Writer<'_, '_>, id: TableId, change: &KeyChange)
         }
     }
     writer.put_table(table).await
+}
+
+/// Passes DISABLE or ENABLE TRIGGER ALL of a partitioned table on to the foreign keys that its partitions have from it.
+pub async fn suspend_below(writer: &mut Writer<'_, '_>, id: TableId, suspended: bool) -> Result<()> {
+    let (view, table) = (writer.view.clone(), writer.table(id)?);
+    for below in view.partition_tree(&table).iter().skip(1) {
+        let mut changed = Table::clone(below);
+        for (key, own) in below.foreign_keys.iter().zip(&mut changed.foreign_keys) {
+            if table.foreign_keys.iter().any(|whole| view.is_part_of_key((below, key), &table, &whole.name)) {
+                own.suspended = suspended;
+            }
+        }
+        if changed.foreign_keys != below.foreign_keys {
+            writer.put_table(changed).await?;
+        }
+    }
+    Ok(())
 }
 
 /// ADD PRIMARY KEY. One that cannot hold the rows becomes a secondary index.

@@ -15,7 +15,7 @@ use super::{alter, create};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{CatalogView, Index, SearchPath, TEMPORARY_SCHEMA, Table, TableId, quote_ident};
 use quorate_planner::optimizer::Options;
-use quorate_planner::plan::ddl::AlterAction;
+use quorate_planner::plan::ddl::{AlterAction, KeyChange};
 use quorate_planner::plan::partition::PartitionDdl;
 use quorate_planner::plan::{Ddl, PlanBody};
 use quorate_planner::{compile, parser};
@@ -57,8 +57,13 @@ pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> 
             for (table, actions) in steps {
                 Box::pin(alter::alter_table(writer, table, actions)).await?;
             }
-            if let Some((table, _)) = steps.first() {
+            if let Some((table, actions)) = steps.first() {
                 Box::pin(inherit::after_change(writer, table, *only)).await?;
+                for action in actions.iter().filter(|_| !*only) {
+                    if let AlterAction::Keys(KeyChange::Suspend(suspended)) = action {
+                        Box::pin(super::key_change::suspend_below(writer, table.id, *suspended)).await?;
+                    }
+                }
             }
         }
     }

@@ -135,7 +135,9 @@ impl Binder<'_> {
                 links.extend(Some(link.to_partition(table)?).filter(|link| is_touched(&link.parent_columns, changed)));
             }
         }
-        links.retain(|link| !table.referenced_by.iter().any(|it| it.suspended && it.foreign_key == link.key.id));
+        for holder in self.context.catalog.ancestors(table).chain([table]) {
+            links.retain(|link| !holder.referenced_by.iter().any(|it| it.suspended && it.foreign_key == link.key.id));
+        }
         Ok(links)
     }
 
