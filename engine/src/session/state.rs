@@ -214,6 +214,12 @@ impl Session {
                 format!("role \"{}\" is not permitted to log in", self.user),
             ));
         }
+        if *self.database == *quorate_planner::catalog::DEFAULT_TEMPLATE
+            && view.database_named(&self.database).is_none()
+        {
+            store::create_default_template(&self.gateway.client).await?;
+            view = self.current_catalog().await?;
+        }
         let database = view.database_named(&self.database).ok_or_else(|| {
             Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{}\" does not exist", self.database))
         })?;

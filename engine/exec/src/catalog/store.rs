@@ -19,8 +19,8 @@ use super::stamp;
 use crate::retry::retry;
 pub use quorate_planner::catalog::NameKind;
 use quorate_planner::catalog::{
-    Database, Descriptor, FIRST_USER_OID, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, ROOT_ROLE, Role, RoleRecord,
-    Schema, SequenceId,
+    DEFAULT_TEMPLATE, Database, DatabaseId, Descriptor, FIRST_USER_OID, POSTGRES_DATABASE, POSTGRES_ROLE,
+    PUBLIC_SCHEMA, ROOT_ROLE, Role, RoleRecord, Schema, SchemaId, SequenceId,
 };
 use quorate_storage::Feature;
 use quorate_storage::keys::CATALOG_PREFIX;
@@ -151,17 +151,40 @@ pub async fn bootstrap(client: &Client) -> Result<()> {
                 role(POSTGRES_ROLE, "postgres"),
                 role(ROOT_ROLE, "root"),
             ];
-            for descriptor in first {
-                for (kind, parent, name) in names_of(&descriptor) {
-                    txn.put(name_key(kind, parent, &name), descriptor.id().to_be_bytes().to_vec());
-                }
-                txn.put(descriptor_key(descriptor.id()), encode(&client, &descriptor)?);
-                stamp(&client, txn, descriptor.id());
-            }
-            Ok(())
+            first.iter().try_for_each(|descriptor| put_built_in(&client, txn, descriptor))
         })
     })
     .await
+}
+
+/// Creates the empty database `template1`, unless it exists.
+#[crate::boxed]
+pub async fn create_default_template(client: &Client) -> Result<()> {
+    let first = allocate_ids(client, 2).await?;
+    retry(client, |txn| {
+        let client = client.clone();
+        Box::pin(async move {
+            if txn.get(&name_key(NameKind::Database, 0, DEFAULT_TEMPLATE), None).await?.is_some() {
+                return Ok(());
+            }
+            let (id, name) = (DatabaseId(first), DEFAULT_TEMPLATE.into());
+            let database = Database { id, name, locale: Default::default(), is_template: true };
+            let public = Schema { id: SchemaId(first + 1), database: id, name: "public".into(), node: None };
+            put_built_in(&client, txn, &Descriptor::Database(database))?;
+            put_built_in(&client, txn, &Descriptor::Schema(public))
+        })
+    })
+    .await
+}
+
+/// Writes an object that no statement creates, with its names.
+fn put_built_in(client: &Client, txn: &mut quorate_txn::Transaction, descriptor: &Descriptor) -> Result<()> {
+    for (kind, parent, name) in names_of(descriptor) {
+        txn.put(name_key(kind, parent, &name), descriptor.id().to_be_bytes().to_vec());
+    }
+    txn.put(descriptor_key(descriptor.id()), encode(client, descriptor)?);
+    stamp(client, txn, descriptor.id());
+    Ok(())
 }
 
 /// The names that an object takes: of a table, also those of its indexes.

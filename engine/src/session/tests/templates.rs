@@ -38,3 +38,41 @@ async fn a_copy_has_the_objects_of_its_template_and_a_life_of_its_own() {
     drop((admin, first, second));
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn values_that_name_objects_follow_into_the_copy() {
+    let node = node().await;
+    let mut home = connect(node.gateway(), "postgres").await.unwrap();
+    let objects = [
+        "CREATE SEQUENCE ticket; CREATE TYPE pair AS (kind regtype, plain oid); CREATE TABLE t (a int, b int)",
+        "CREATE TABLE counter (source regclass PRIMARY KEY, others regclass[] UNIQUE, pair pair)",
+        "INSERT INTO counter VALUES ('ticket', '{t,pg_class}', ('t[]', 'ticket'::regclass))",
+        "CREATE STATISTICS s ON a, (b + 1) FROM t",
+        "CREATE DATABASE second TEMPLATE postgres",
+    ];
+    run_all(&mut home, &objects).await;
+    let mut second = connect(node.gateway(), "second").await.unwrap();
+    let state = "SELECT concat_ws(' ', nextval(source), others = '{t,pg_class}', (pair).kind = 't[]'::regtype, (pair).plain = source, \
+        (SELECT pg_get_statisticsobjdef(oid) FROM pg_statistic_ext)) AS state FROM counter WHERE source = 'ticket'::regclass";
+    let expected = |plain| format!("state\n1 t t {plain} CREATE STATISTICS public.s ON a, (b + 1) FROM t\nSELECT 1\n");
+    assert_eq!(answer(&mut second, state).await, expected('f'));
+    assert_eq!(answer(&mut home, state).await, expected('t'));
+    drop((home, second));
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn new_databases_get_the_objects_of_template1() {
+    let node = node().await;
+    let mut admin = connect(node.gateway(), "postgres").await.unwrap();
+    let mut template = connect(node.gateway(), "template1").await.unwrap();
+    run_all(&mut admin, &["BEGIN", "CREATE DATABASE early", "COMMIT"]).await;
+    run_all(&mut template, &["CREATE TABLE t AS SELECT 1 AS a"]).await;
+    run_all(&mut admin, &["CREATE DATABASE late", "CREATE DATABASE bare TEMPLATE template0"]).await;
+    for (database, expected) in [("early", "42P01"), ("late", "SELECT 1"), ("bare", "42P01")] {
+        let mut session = connect(node.gateway(), database).await.unwrap();
+        assert!(answer(&mut session, "TABLE t").await.contains(expected), "{database}");
+    }
+    drop((admin, template));
+    node.shutdown().await.unwrap();
+}

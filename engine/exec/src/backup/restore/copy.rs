@@ -2,6 +2,7 @@
 //!
 //! An object keeps its id if this cluster has never allocated that id, so a restore into a new cluster keeps all OIDs.
 
+use super::object_ids::NewIds;
 use super::select::{Choice, detach, differs};
 use super::{Restoration, sequences, withdrawn};
 use crate::catalog::store;
@@ -314,6 +315,10 @@ impl Copier<'_> {
         self.link_parents();
         self.copy_comments();
         self.fill_databases();
+        // The rows of a single table go on to name the objects that were there.
+        if self.choice.image.catalog.databases().any(|it| self.choice.copied.contains(&it.id.0)) {
+            self.restoration.new_ids = NewIds::of(&self.ids, &self.restoration.descriptors);
+        }
         let is_relied = |it: &&Shared| !matches!(it, Shared::Role(_)) || self.restoration.changes(it.id());
         let found = self.choice.found.values().filter_map(|id| target.descriptor(*id));
         let relied = found.filter(is_relied).cloned().collect();

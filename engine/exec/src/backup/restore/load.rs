@@ -1,14 +1,16 @@
 //! Loads the rows of a restore: the writes of the source are replayed into new primary indexes, and the other indexes are built
 //! from the result. So memory does not depend on the number of layers in a backup.
 
+use super::object_ids::NewIds;
 use super::{IndexKey, Restoration, RowSource};
+use crate::catalog::store;
 use crate::ddl::build::{self, Rows};
 use crate::ddl::bulk::{BulkWriter, ChunkCommitter, chunk_bytes};
 use crate::ddl::readmit::{Recheck, with_way_out};
 use crate::ddl::writer::Writer;
 use crate::dml::{TableLayout, detached};
 use crate::eval::{Context, as_table_owner};
-use quorate_planner::catalog::Table;
+use quorate_planner::catalog::{Index, IndexId, Table};
 use quorate_storage::Span;
 use quorate_txn::{Client, Isolation, Scan, TxnOptions, WriteBatch};
 use quorate_types::error::Result;
@@ -19,30 +21,43 @@ use std::sync::Arc;
 
 /// Returns the number of rows.
 pub async fn load(context: &mut Context<'_>, restoration: &Restoration, source: &mut dyn RowSource) -> Result<u64> {
-    let mut counts = replay(context.client, restoration, source).await?;
+    let staged = staging_tables(context.client, restoration).await?;
+    let mut counts = replay(context.client, restoration, &staged, source).await?;
     let is_counted = source.has_only_rows();
-    let is_read = |(_, (table, recheck)): &(&IndexKey, &(Table, Recheck))| {
-        !table.indexes.is_empty() || !recheck.is_empty() || !is_counted
+    let is_read = |(key, (table, recheck)): &(&IndexKey, &(Table, Recheck))| {
+        !table.indexes.is_empty() || !recheck.is_empty() || !is_counted || staged.contains_key(*key)
     };
     let read: Vec<_> = restoration.tables.iter().filter(is_read).collect();
     let planned = Arc::new(restoration.planned(&context.env.facts.catalog));
     for (done, (key, (table, recheck))) in read.iter().enumerate() {
         source.indexed(done, read.len());
         let context = &mut *as_table_owner(context, &planned, table)?;
-        counts.insert(**key, complete(&mut Writer::new(context, planned.clone(), false), table, recheck).await?);
+        let staging = staged.get(*key).map(|staging| (staging, &restoration.new_ids));
+        counts
+            .insert(**key, complete(&mut Writer::new(context, planned.clone(), false), table, recheck, staging).await?);
     }
     Ok(counts.values().sum())
+}
+
+/// The tables whose rows must be translated, each with a staging index as its only one.
+async fn staging_tables(client: &Client, restoration: &Restoration) -> Result<BTreeMap<IndexKey, Arc<Table>>> {
+    let mut staged = BTreeMap::new();
+    for (key, (table, _)) in restoration.tables.iter().filter(|(_, (table, _))| restoration.new_ids.concern(table)) {
+        let primary = Index { id: IndexId(store::allocate_ids(client, 1).await?), ..table.primary.clone() };
+        staged.insert(*key, Arc::new(Table { primary, indexes: Vec::new(), ..table.clone() }));
+    }
+    Ok(staged)
 }
 
 /// Returns the number of writes into each table.
 async fn replay(
     client: &Client,
     restoration: &Restoration,
+    staged: &BTreeMap<IndexKey, Arc<Table>>,
     source: &mut dyn RowSource,
 ) -> Result<BTreeMap<IndexKey, u64>> {
-    let tables = restoration.tables.iter();
-    let mut prefixes: BTreeMap<_, _> =
-        tables.map(|(old, (new, _))| (*old, (new.key_prefix(new.primary.id), 0))).collect();
+    let tables = restoration.tables.iter().map(|(old, (new, _))| (old, staged.get(old).map_or(new, |it| &**it)));
+    let mut prefixes: BTreeMap<_, _> = tables.map(|(old, new)| (*old, (new.key_prefix(new.primary.id), 0))).collect();
     source.want(&Vec::from_iter(prefixes.keys().copied()));
     let (mut batch, mut key, mut chunks) = (WriteBatch::default(), Vec::new(), ChunkCommitter::new(client));
     while let Some(writes) = source.next().await? {
@@ -65,13 +80,19 @@ async fn replay(
     Ok(prefixes.into_iter().map(|(old, (_, count))| (old, count)).collect())
 }
 
-/// Checks the loaded rows of a table against its newer constraints, builds its secondary indexes, and counts the rows.
-async fn complete(writer: &mut Writer<'_, '_>, table: &Table, recheck: &Recheck) -> Result<u64> {
+/// Checks the loaded rows of a table against its newer constraints, builds its secondary indexes, and counts the rows. With
+/// `staging`, the rows are translated from there into the table first.
+async fn complete(
+    writer: &mut Writer<'_, '_>,
+    table: &Table,
+    recheck: &Recheck,
+    staging: Option<(&Arc<Table>, &NewIds)>,
+) -> Result<u64> {
     let layout = TableLayout::new(Arc::new(table.clone()));
     let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
     let mut txn = writer.context.client.begin(options).await?;
     let mut count = 0;
-    if table.indexes.is_empty() && recheck.is_empty() {
+    if table.indexes.is_empty() && recheck.is_empty() && staging.is_none() {
         let mut rest = Some(Span::prefix(&layout.primary.prefix));
         while let Some(span) = rest {
             let page = txn.scan_columns(Scan::all(span), &Some([].into())).await?;
@@ -80,8 +101,13 @@ async fn complete(writer: &mut Writer<'_, '_>, table: &Table, recheck: &Recheck)
         }
         return Ok(count);
     }
-    let (mut loaded, mut bulk) = (Rows::unvalidated(&layout), BulkWriter::new(&layout));
-    while let Some(rows) = loaded.next_in(&mut txn).await? {
+    let staged = staging.map(|(staged, _)| TableLayout::new(staged.clone()));
+    let (mut loaded, mut bulk) = (Rows::unvalidated(staged.as_ref().unwrap_or(&layout)), BulkWriter::new(&layout));
+    while let Some(mut rows) = loaded.next_in(&mut txn).await? {
+        if let Some((_, new_ids)) = staging {
+            new_ids.translate_rows(table, &mut rows)?;
+            bulk.write(writer, None, &rows).await?;
+        }
         count += rows.len() as u64;
         let hint = "Restore the whole database under another name, and copy the rows from there.";
         recheck.run(writer, table, &rows).await.map_err(|error| with_way_out(error, table, hint.to_owned()))?;

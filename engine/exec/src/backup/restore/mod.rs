@@ -7,6 +7,7 @@
 //!   in_place.rs  a table that still exists keeps its definition, and gets its old rows
 //!   sequences.rs the states at which sequences resume
 //!   load.rs      rows and index entries, in small transactions, under ids that no descriptor has yet; newer constraints
+//!   object_ids.rs `regclass` values in those rows
 //!   publish      one transaction writes all descriptors
 //!   template.rs  CREATE DATABASE ... TEMPLATE, which restores a database of this moment
 //! ```
@@ -19,6 +20,7 @@
 mod copy;
 mod in_place;
 mod load;
+mod object_ids;
 mod select;
 mod sequences;
 mod template;
@@ -82,6 +84,8 @@ pub struct Restoration {
     advanced: Vec<(Sequence, SequenceState)>,
     /// For each primary index of the image, the table that gets its rows, and the constraints that they have yet to pass.
     tables: BTreeMap<IndexKey, (Table, Recheck)>,
+    /// The ids that values in the rows must follow.
+    new_ids: object_ids::NewIds,
     /// The number of rows loaded.
     pub rows: u64,
     /// The existing descriptors that the restore was planned against.

@@ -91,9 +91,11 @@ impl<'a> Choice<'a> {
     }
 
     fn cluster(&mut self) -> Result<()> {
+        let blank = self.target.databases().find(|it| self.target.is_blank_template(it)).map(|it| it.id.0);
         let is_first = |it: &Shared| {
             matches!(it, Shared::Role(_))
                 || [POSTGRES_DATABASE.0, PUBLIC_SCHEMA.0].contains(&it.id())
+                || blank.is_some_and(|id| id == it.id() || id == it.name().parent)
                 || is_temporary(it)
         };
         let mut own = self.target.descriptors().filter(|it| !is_first(it));

@@ -4,8 +4,8 @@ use crate::binder::Binder;
 use crate::binder::access::role_spec;
 use crate::binder::expr::collation::database_locale;
 use crate::binder::scope::ident;
-use crate::catalog::Database;
 use crate::catalog::acl::ObjectClass;
+use crate::catalog::{DEFAULT_TEMPLATE, Database};
 use crate::parser::Change;
 use crate::plan::ddl::NewDatabase;
 use crate::plan::{Ddl, Need};
@@ -15,7 +15,7 @@ use sqlparser::ast;
 use std::sync::Arc;
 
 /// The names of the empty database that a new one starts from, unless a database has that name.
-const EMPTY_TEMPLATES: [&str; 2] = ["template0", "template1"];
+const EMPTY_TEMPLATES: [&str; 2] = ["template0", DEFAULT_TEMPLATE];
 
 impl Binder<'_> {
     pub(super) fn create_database(
@@ -26,7 +26,9 @@ impl Binder<'_> {
     ) -> Result<Ddl> {
         self.tag = "CREATE DATABASE";
         self.need(Need::CreateDatabases("permission denied to create database"));
-        let (mut owner, mut template, mut is_template) = (None, None, false);
+        let catalog = self.context.catalog;
+        let mut template = catalog.database_named(DEFAULT_TEMPLATE).filter(|it| it.is_template).cloned();
+        let (mut owner, mut is_template) = (None, false);
         for (option, value) in options {
             match value {
                 Some(value) if option == "owner" => {
@@ -51,6 +53,8 @@ impl Binder<'_> {
             }
             return self.fail(SqlState::DUPLICATE_DATABASE, message, name.span);
         }
+        // Without a copy, the statement can run in a block and choose a locale.
+        let template = template.filter(|it| !catalog.is_blank_template(it));
         let locale = database_locale(options)?;
         Ok(Ddl::CreateDatabase(Box::new(NewDatabase { name: bare, owner, locale, is_template, template })))
     }

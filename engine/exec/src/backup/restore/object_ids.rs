@@ -1,0 +1,65 @@
+//! Values of `regclass` and its relatives in the rows of a restored database. They get the new OIDs of the objects that they name.
+//!
+//! Such a value may be part of a key, and the source may write a key more than once. So the rows are first replayed into a staging
+//! index, and are translated from there. No descriptor has that index, so its space is freed like that of a failed build.
+
+use crate::Row;
+use quorate_planner::catalog::{Descriptor, Table, renumbered_oid};
+use quorate_types::error::Result;
+use quorate_types::{Type, Value, stack};
+use std::collections::BTreeMap;
+
+/// The ids that a restore changes.
+#[derive(Debug, Default)]
+pub(super) struct NewIds(BTreeMap<u32, u32>);
+
+impl NewIds {
+    /// The changes among `ids`. There are none if such a value chooses a partition, since its row would have to move.
+    pub(super) fn of(ids: &BTreeMap<u32, u32>, copies: &[Descriptor]) -> NewIds {
+        let routes = |copy: &Descriptor| {
+            let Descriptor::Table(table) = copy else { return false };
+            let mut keys = table.partitioning.iter().flat_map(|it| it.columns());
+            keys.any(|id| table.column(id).is_some_and(|column| names_objects(&column.ty)))
+        };
+        if copies.iter().any(routes) {
+            return NewIds::default();
+        }
+        NewIds(ids.iter().filter(|(old, new)| old != new).map(|(old, new)| (*old, *new)).collect())
+    }
+
+    /// Whether rows of this table may need a translation.
+    pub(super) fn concern(&self, table: &Table) -> bool {
+        !self.0.is_empty() && table.columns.iter().any(|column| names_objects(&column.ty))
+    }
+
+    pub(super) fn translate_rows(&self, table: &Table, rows: &mut [Row]) -> Result<()> {
+        for (place, column) in table.columns.iter().enumerate().filter(|(_, column)| names_objects(&column.ty)) {
+            for value in rows.iter_mut().filter_map(|row| row.get_mut(place)) {
+                *value = self.translate(value, &column.ty)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn translate(&self, value: &Value, ty: &Type) -> Result<Value> {
+        Ok(match (value, ty.base()) {
+            (Value::Oid(oid), ty) if names_objects(ty) => {
+                Value::Oid(renumbered_oid(*oid, &mut |id| self.0.get(&id).copied().unwrap_or(id)))
+            }
+            (Value::Array(array), Type::Array(element)) => {
+                Value::Array(array.map(array.element_type().clone(), |it| self.translate(it, element))?.into())
+            }
+            (Value::Record(values), Type::Row(row)) => {
+                let fields =
+                    values.iter().zip(&row.fields).map(|(it, (_, ty))| stack::deeper(|| self.translate(it, ty)));
+                Value::Record(fields.collect::<Result<_>>()?)
+            }
+            _ => value.clone(),
+        })
+    }
+}
+
+/// Whether a type is or contains one of the `reg*` types. A plain `oid` may be any number.
+fn names_objects(ty: &Type) -> bool {
+    ty.any_part(&|part| part.base().is_oid() && !matches!(part.base(), Type::Oid | Type::Xid))
+}
