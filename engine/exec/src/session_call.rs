@@ -27,6 +27,8 @@ pub struct SessionState {
     pub keeper: Keeper,
     pub(crate) client: Client,
     pub(crate) routines: crate::routine::Routines,
+    /// The types of the records that its routines have returned.
+    pub records: Arc<quorate_types::record_types::RecordTypes>,
     /// The session's row of `pg_stat_activity`, and its counters.
     pub activity: Activity,
     /// The statistics of tables, and its changes that they do not count yet.
@@ -62,6 +64,7 @@ impl SessionState {
             keeper: Keeper::new(client.clone()),
             client,
             routines: Default::default(),
+            records: Arc::default(),
             channels: crate::notify::Channels::new(hub),
             activity,
             statistics,

@@ -38,6 +38,7 @@ pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &
             write_dimension(array.values(), array.dimensions(), &element_of(ty, array), types, separator, out)
         }
         Value::Record(fields) => {
+            let ty = &*quorate_types::record_types::row_type(fields, ty, types);
             out.push("{")?;
             for (at, field) in fields.iter().enumerate() {
                 out.push(if at > 0 { separator } else { "" })?;
@@ -188,6 +189,7 @@ impl<'a> Trees<'a> {
     }
 
     fn record(&mut self, fields: &[Value], ty: &Type) -> Result<Json> {
+        let ty = &*quorate_types::record_types::row_type(fields, ty, self.types);
         let mut pairs = Vec::with_capacity(fields.len());
         for (at, field) in fields.iter().enumerate() {
             let (name, ty) = named_field(ty, at, field);

@@ -100,6 +100,12 @@ pub trait ObjectNames: Send + Sync {
     fn escapes_bytea(&self) -> bool {
         false
     }
+    /// The types of the records that the session's routines have returned. This belongs in [`TypeContext`], which cannot get
+    /// another field.
+    #[doc(hidden)]
+    fn record_types(&self) -> Option<&crate::record_types::RecordTypes> {
+        None
+    }
     /// The OID of the user's type that has the bare name of a built-in one, and comes before it.
     #[doc(hidden)]
     fn type_hiding(&self, _built_in: &Type) -> Option<Oid> {

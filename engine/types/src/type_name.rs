@@ -2,7 +2,11 @@
 
 use super::Type;
 use super::named::{Form, base};
+use super::spelling::Spelling;
 use std::fmt;
+
+/// The greatest `p` for which `float(p)` is `real`.
+const REAL_BITS: u8 = 24;
 
 impl Type {
     /// The name in `pg_type`, such as `int4` or `_int4`.
@@ -108,24 +112,23 @@ impl Type {
     /// The built-in type that a text means as SQL: in any case, perhaps with the schema `pg_catalog` and with modifiers, which
     /// do not count.
     pub fn by_spelling(text: &str) -> Option<Type> {
-        let bare = match (text.split_once('('), text.split_once(')')) {
-            (Some((before, _)), Some((_, after))) => format!("{before} {after}"),
-            _ => text.to_owned(),
+        Type::spelled(&Spelling::parse(text)?)
+    }
+
+    /// Like [`Type::by_spelling`], for a text that is already parsed.
+    pub fn spelled(spelling: &Spelling) -> Option<Type> {
+        let Spelling { qualifiers, name, is_quoted, modifiers, is_array } = spelling;
+        let ty = match (qualifiers.as_slice(), name.as_str()) {
+            ([schema], _) if schema != "pg_catalog" => None,
+            ([_, _, ..], _) => None,
+            _ if *is_quoted => Type::by_name(name).filter(|ty| ty.internal_name() == *name),
+            ([], "char" | "nchar" | "national char" | "national character") => Some(Type::BPCHAR),
+            ([], "nchar varying" | "national char varying" | "national character varying") => Some(Type::VARCHAR),
+            ([], "float") if modifiers.parse().is_ok_and(|bits: u8| bits <= REAL_BITS) => Some(Type::Float4),
+            ([], words) if words.strip_prefix("interval ").is_some_and(is_interval_fields) => Type::by_name("interval"),
+            _ => Type::by_name(name),
         };
-        let (name, brackets) = bare.split_once('[').map_or((&*bare, false), |(name, _)| (name, true));
-        let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
-        let name = if name.contains('"') { name } else { name.to_ascii_lowercase() };
-        let ty = match (name.strip_prefix("pg_catalog.").or_else(|| name.strip_prefix("\"pg_catalog\".")), &*name) {
-            (None, "char" | "nchar") => Some(Type::BPCHAR),
-            (inner, name) => {
-                let name = inner.unwrap_or(name);
-                name.strip_prefix('"').and_then(|it| it.strip_suffix('"')).map_or_else(
-                    || Type::by_name(name),
-                    |quoted| Type::by_name(quoted).filter(|ty| ty.internal_name() == quoted),
-                )
-            }
-        };
-        if brackets { ty.map(Type::array_of) } else { ty }
+        if *is_array { ty.map(Type::array_of) } else { ty }
     }
 
     fn by_internal_name(name: &str) -> Option<Type> {
@@ -136,6 +139,11 @@ impl Type {
         let element = Type::SCALARS.into_iter().find(|ty| ty.scalar_name() == element && ty.array_oid() != 0)?;
         Some(Type::array_of(element))
     }
+}
+
+/// Whether the words are one field of an interval, or two with TO.
+fn is_interval_fields(words: &str) -> bool {
+    words.splitn(2, " to ").all(|field| ["year", "month", "day", "hour", "minute", "second"].contains(&field))
 }
 
 /// As `format_type` shows it, with modifiers: `numeric(10,2)`, `timestamp(3) without time zone`, `integer[]`.

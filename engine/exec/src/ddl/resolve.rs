@@ -96,7 +96,7 @@ async fn resolve(writer: &mut Writer<'_, '_>, known: Descriptor, wants: fn(&Stor
     resolve_again(&view, database, &mut descriptor, wants);
     let schemas = known.schema().and_then(|schema| view.schema_name(schema)).into_iter().chain(["public"]);
     let path = SearchPath::new(database, schemas.map(str::to_owned).collect());
-    let names = CatalogNames { view: view.clone(), path, actor: None, escapes_bytea: false };
+    let names = CatalogNames { view: view.clone(), path, actor: None, escapes_bytea: false, records: None };
     let (at_home, for_all) =
         (TypeContext { names: Some(Arc::new(names)), ..TypeContext::default() }, for_all(&view, database));
     let mut is_readable = true;

@@ -261,7 +261,8 @@ pub(crate) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
     if *facts.search_path != path {
         facts.search_path = Arc::new(path.clone());
     }
-    let names = CatalogNames { view: facts.catalog.clone(), path, actor: None, escapes_bytea: derived.escapes_bytea };
+    let (escapes_bytea, records) = (derived.escapes_bytea, Some(facts.state.records.clone()));
+    let names = CatalogNames { view: facts.catalog.clone(), path, actor: None, escapes_bytea, records };
     (env.types.zone, env.types.style) = (derived.zone.clone(), derived.style);
     env.types.names = Some(Arc::new(names));
     env.facts = Arc::new(facts);

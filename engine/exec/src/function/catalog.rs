@@ -309,6 +309,7 @@ fn named(call: &Call<'_>, kind: ObjectKind) -> Value {
         path: call.env.facts.search_path.as_ref().clone(),
         actor: Some(call.env.facts.actor.clone()),
         escapes_bytea: false,
+        records: None,
     };
     names.oid_of(kind, call.text(0)).map_or(Value::Null, Value::Oid)
 }

@@ -8,7 +8,8 @@ use quorate_planner::catalog::routine::{Language, TRIGGER};
 use quorate_planner::parser::plpgsql::{SqlId, Target, VariableType};
 use quorate_types::budget::text_of;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Array, CastKind, RowType, Type, TypeContext, Value, can_cast, cast};
+use quorate_types::{Array, CastKind, RowType, Type, TypeContext, Value, can_cast, cast, record_types};
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// The names and types of the fields of a row type.
@@ -21,8 +22,11 @@ pub(super) fn is_row(ty: &Type) -> bool {
 }
 
 /// The type of a row whose fields may be known from its value alone.
-pub(super) fn row_type_of(value: &Value, ty: &Type) -> Type {
+pub(super) fn row_type_of(value: &Value, ty: &Type, types: &TypeContext) -> Type {
     let (Value::Record(values), Type::Record) = (value, ty.base()) else { return ty.base().clone() };
+    if let Cow::Owned(noted) = record_types::row_type(values, ty, types) {
+        return noted;
+    }
     let own = |value: &Value| if value.is_null() { Type::Text } else { Type::of(value) };
     let fields = values.iter().enumerate().map(|(at, value)| (format!("f{}", at + 1), own(value))).collect();
     Type::Row(Arc::new(RowType { table: None, oids: None, fields }))
@@ -36,7 +40,7 @@ fn convert(value: Value, from: &Type, to: &Type, types: &TypeContext) -> Result<
         // A range is stored as a row, but is none.
         (Value::Record(_), Type::Record) if from.range_type().is_none() => Ok(value),
         (Value::Record(values), Type::Row(row)) if from.range_type().is_none() => {
-            let from = row_type_of(&value, from);
+            let from = row_type_of(&value, from, types);
             let mut given = values.iter().zip(fields_of(&from));
             let field = |(_, ty): &(String, Type)| match given.next() {
                 Some((value, (_, from))) => convert(value.clone(), from, ty, types),
@@ -57,6 +61,9 @@ impl Machine<'_, '_> {
     /// A value as one of type `to`, whose domains it must satisfy.
     pub(super) fn converted(&self, value: Value, from: &Type, to: &Type) -> Result<Value> {
         let value = convert(value, from, to, &self.env.types)?;
+        if *to == Type::Record {
+            self.env.facts.state.records.note(&value, from);
+        }
         if to.has_domain() {
             self.env.check_value(&value, &self.instance.rules(&self.env.facts, to)?)?;
         }
@@ -67,7 +74,7 @@ impl Machine<'_, '_> {
     pub(super) fn type_records(&mut self) {
         for (slot, given) in self.instance.call.parameters.iter().enumerate() {
             if matches!(self.frame.types.get(slot), Some(Type::Record)) && is_row(given) {
-                self.frame.types[slot] = row_type_of(&self.env.params[slot], given);
+                self.frame.types[slot] = row_type_of(&self.env.params[slot], given, &self.env.types);
             }
         }
     }
@@ -90,7 +97,7 @@ impl Machine<'_, '_> {
             (None, Type::Record) => {
                 let ty = match variable.ty {
                     VariableType::Any => from.clone(),
-                    _ if is_row(from) => row_type_of(&value, from),
+                    _ if is_row(from) => row_type_of(&value, from, &self.env.types),
                     _ if value.is_null() => Type::Record,
                     _ => return Err(mismatch("cannot assign non-composite value to a record variable")),
                 };

@@ -130,7 +130,7 @@ impl Machine<'_, '_> {
             _ if !is_row(ty) => mismatch("cannot assign non-composite value to a row variable"),
             _ => {
                 let row = if let Value::Record(values) = &value { Some(values.to_vec()) } else { None };
-                self.store_row(targets, row, &row_type_of(&value, ty))
+                self.store_row(targets, row, &row_type_of(&value, ty, &self.env.types))
             }
         }
     }

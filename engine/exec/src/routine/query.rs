@@ -188,7 +188,7 @@ impl Machine<'_, '_> {
         let (mut values, mut types, instance) = (Vec::new(), Vec::new(), self.instance);
         for id in using {
             let (value, ty) = self.value(*id).await?;
-            types.push(super::assign::row_type_of(&value, &ty));
+            types.push(super::assign::row_type_of(&value, &ty, &self.env.types));
             holds.extend(self.env.hold(std::slice::from_ref(&value))?);
             values.push(value);
         }
@@ -316,9 +316,13 @@ impl Machine<'_, '_> {
                 Error::new(SqlState::DATATYPE_MISMATCH, "structure of query does not match function result type");
             return Err(error.with_detail(detail));
         }
-        let is_whole = is_row(result);
+        let (is_whole, is_open) = (is_row(result), *result == Type::Record);
         for mut row in rows {
-            self.add_row(if is_whole { Value::Record(row.into()) } else { row.pop().unwrap_or_default() })?;
+            let value = if is_whole { Value::Record(row.into()) } else { row.pop().unwrap_or_default() };
+            if is_open {
+                self.env.facts.state.records.note(&value, ty);
+            }
+            self.add_row(value)?;
         }
         Ok(())
     }

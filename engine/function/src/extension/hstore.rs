@@ -177,7 +177,8 @@ fn fields(row: &Value) -> &[Value] {
 
 /// A row that is NULL gives the names of its type's fields, each with NULL.
 fn of_record(call: &Call<'_>) -> Result<Value> {
-    let (ty, given) = (call.arg_type(0), fields(call.arg(0)));
+    let given = fields(call.arg(0));
+    let ty = &*quorate_types::record_types::row_type(given, call.arg_type(0), call.types);
     let count = if let Type::Row(row) = ty.base() { row.fields.len() } else { given.len() };
     let mut texts = ListBuilder::default();
     for at in 0..count {

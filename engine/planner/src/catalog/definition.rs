@@ -114,7 +114,7 @@ pub(super) fn constants(text: &str) -> Vec<Constant> {
 /// The context for texts that belong to no session: names with their schema, UTC, ISO dates.
 pub fn for_all(view: &Arc<CatalogView>, database: DatabaseId) -> TypeContext {
     let path = SearchPath::new(database, Vec::new());
-    let names = CatalogNames { view: view.clone(), path, actor: None, escapes_bytea: false };
+    let names = CatalogNames { view: view.clone(), path, actor: None, escapes_bytea: false, records: None };
     TypeContext { names: Some(Arc::new(names)), ..TypeContext::default() }
 }
 

@@ -5,6 +5,8 @@ use super::rights::Actor;
 use super::{CatalogView, SchemaId, SearchPath, system};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::quote_ident;
+use quorate_types::record_types::RecordTypes;
+use quorate_types::spelling::{Spelling, split_signature};
 use quorate_types::{ObjectKind, ObjectNames, Type, Value};
 use std::sync::Arc;
 
@@ -68,11 +70,17 @@ pub struct CatalogNames {
     pub actor: Option<Arc<Actor>>,
     /// The session has `bytea_output = escape`.
     pub escapes_bytea: bool,
+    /// The types of the records that the session's routines have returned.
+    pub records: Option<Arc<RecordTypes>>,
 }
 
 impl ObjectNames for CatalogNames {
     fn escapes_bytea(&self) -> bool {
         self.escapes_bytea
+    }
+
+    fn record_types(&self) -> Option<&RecordTypes> {
+        self.records.as_deref()
     }
 
     fn check_name(&self, name: &str) -> Result<()> {
@@ -87,9 +95,7 @@ impl ObjectNames for CatalogNames {
 
     fn oid_of(&self, kind: ObjectKind, name: &str) -> Option<u32> {
         if kind == ObjectKind::Type {
-            let pseudo = || system::pseudo_type(name.strip_prefix("pg_catalog.").unwrap_or(name));
-            let own = || super::routine::own_types().find(|(own, _)| *own == name).map(|(_, oid)| oid);
-            return self.type_named(name).map(|ty| ty.oid()).or_else(pseudo).or_else(own);
+            return self.oid_of_type(name);
         }
         let parts = parse_qualified(name)?;
         let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
@@ -168,9 +174,8 @@ impl ObjectNames for CatalogNames {
     }
 
     fn oid_of_signature(&self, signature: &str) -> Option<u32> {
-        let (name, list) = signature.trim_end().strip_suffix(')')?.split_once('(')?;
-        let types = list.split(',').filter(|_| !list.trim().is_empty());
-        let wanted: Vec<u32> = types.map(|name| self.type_oid(name)).collect::<Option<_>>()?;
+        let (name, types) = split_signature(signature)?;
+        let wanted: Vec<u32> = types.into_iter().map(|name| self.type_oid(name)).collect::<Option<_>>()?;
         let parts = parse_qualified(name)?;
         let (name, schema) = parts.split_last()?;
         let members = self.members(schema.last().map(String::as_str), name);
@@ -190,8 +195,12 @@ impl ObjectNames for CatalogNames {
     }
 
     fn oid_of_operator(&self, signature: &str) -> Option<u32> {
-        let (symbol, list) = signature.trim().strip_suffix(')')?.split_once('(')?;
-        let (symbol, (left, right)) = (symbol.trim().trim_start_matches("pg_catalog."), list.split_once(',')?);
+        let (symbol, types) = split_signature(signature)?;
+        let [left, right] = types.as_slice() else { return None };
+        let symbol = match symbol.rsplit_once('.') {
+            Some((schema, bare)) if parse_qualified(schema)? == [system::PG_CATALOG] => bare.trim(),
+            _ => symbol,
+        };
         let left = if left.trim().eq_ignore_ascii_case("none") { 0 } else { self.type_oid(left)? };
         let wanted = Some((symbol, left, self.type_oid(right)?));
         let members =
@@ -265,16 +274,37 @@ impl CatalogNames {
 
     /// The type that a user made, the row type, or the array of either, that a text names.
     pub fn type_named(&self, text: &str) -> Option<Type> {
-        if let Some(element) = text.trim_end().strip_suffix("[]") {
-            return self.type_named(element.trim_end_matches("[]")).map(Type::array_of);
+        self.user_type(&self.local_spelling(text)?)
+    }
+
+    fn user_type(&self, spelling: &Spelling) -> Option<Type> {
+        let schema = match spelling.qualifiers.as_slice() {
+            [] => None,
+            [schema] => self.usable_schema(schema).map(|_| Some(schema.as_str()))?,
+            _ => return None,
+        };
+        let ty = self.view.resolve_type(&self.path, schema, &spelling.name)?;
+        Some(if spelling.is_array { Type::array_of(ty) } else { ty })
+    }
+
+    /// The OID of a type of any kind, also of a pseudo-type.
+    fn oid_of_type(&self, text: &str) -> Option<u32> {
+        let spelling = self.local_spelling(text)?;
+        if let Some(ty) = self.user_type(&spelling).or_else(|| Type::spelled(&spelling)) {
+            return Some(ty.oid());
         }
-        match parse_qualified(text)?.as_slice() {
-            [name] => self.view.resolve_type(&self.path, None, name),
-            [schema, name] => {
-                self.usable_schema(schema).and_then(|_| self.view.resolve_type(&self.path, Some(schema), name))
-            }
-            _ => None,
+        let is_in_catalog = spelling.qualifiers.iter().all(|schema| schema == system::PG_CATALOG);
+        let name = Some(spelling.name.as_str()).filter(|_| is_in_catalog && !spelling.is_array)?;
+        system::pseudo_type(name).or_else(|| super::routine::own_types().find(|(own, _)| *own == name).map(|it| it.1))
+    }
+
+    /// The parts of a type's name, without the current database in front.
+    fn local_spelling(&self, text: &str) -> Option<Spelling> {
+        let mut spelling = Spelling::parse(text)?;
+        if matches!(spelling.qualifiers.as_slice(), [database, _] if self.is_current(database)) {
+            spelling.qualifiers.remove(0);
         }
+        Some(spelling)
     }
 }
 

@@ -77,7 +77,8 @@ impl Session {
             return names.clone();
         }
         let (view, path, actor) = (view.clone(), self.path.as_ref().clone(), actor.cloned());
-        let names = Arc::new(CatalogNames { view, path, actor, escapes_bytea });
+        let records = Some(self.state.records.clone());
+        let names = Arc::new(CatalogNames { view, path, actor, escapes_bytea, records });
         *kept = Some((names.clone(), self.path.clone()));
         names
     }

@@ -272,7 +272,7 @@ impl Binder<'_> {
                 Expr::Column { slot, .. } => self.facts.get(slot).and_then(|facts| facts.origin),
                 _ => None,
             };
-            columns.push(OutputColumn { name: item.name, ty: expr.compared_ty(), origin });
+            columns.push(OutputColumn { name: item.name, ty: expr.collated_ty(), origin });
             exprs.push(expr);
         }
         self.result = Some(columns);

@@ -56,6 +56,9 @@ impl Binder<'_> {
                 _ => self.expr(arg)?,
             });
         }
+        if matches!(function, "pg_typeof" | "coalesce") {
+            self.leave_domain(args.iter().copied(), &mut bound)?;
+        }
         if names.is_empty() { Ok(bound) } else { self.by_name(function, bound, names, span) }
     }
 

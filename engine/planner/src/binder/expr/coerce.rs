@@ -86,6 +86,24 @@ impl Binder<'_> {
         }
     }
 
+    /// Makes the casts to base types among some operands explicit, if the operands would otherwise pass their domain on to a
+    /// result. Elsewhere such a cast leaves no node, so that `lower(a::text)` and `lower(a)` are the same key of an index.
+    pub(in crate::binder) fn leave_domain<'e>(
+        &mut self,
+        written: impl IntoIterator<Item = &'e ast::Expr>,
+        bound: &mut [Expr],
+    ) -> Result<()> {
+        if bound.windows(2).any(|pair| pair[0].declared_ty() != pair[1].declared_ty()) {
+            return Ok(());
+        }
+        for (written, value) in written.into_iter().zip(bound) {
+            if self.is_cast_to_base(written, value)? {
+                *value = without_domain(std::mem::replace(value, Expr::bool(false)));
+            }
+        }
+        Ok(())
+    }
+
     /// An untyped parameter takes the wanted type, without modifiers. One that stands for a numeric literal is widened.
     fn coerce_parameter(&mut self, index: usize, ty: Type, to: &Type) -> Expr {
         let current = self.parameters[index].clone();
@@ -185,6 +203,14 @@ impl Binder<'_> {
     pub(in crate::binder) fn clause(&self) -> &'static str {
         self.levels.last().map_or("SELECT", |level: &Level| level.clause)
     }
+}
+
+/// A value of a domain as one of its base type.
+pub(super) fn without_domain(value: Expr) -> Expr {
+    if !value.declared_ty().is_domain() {
+        return value;
+    }
+    Expr::Cast { to: value.ty().clone(), input: Box::new(value), kind: CastKind::Explicit }
 }
 
 fn widens(from: &Type, to: &Type) -> bool {

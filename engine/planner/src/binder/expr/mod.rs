@@ -197,6 +197,7 @@ impl Binder<'_> {
                 .with_hint("Explicitly cast to the desired type, for example ARRAY[]::integer[].");
             return Err(self.at(error, span));
         }
+        self.leave_domain(given, &mut elements)?;
         let (elements, ty) = self.unify(elements, "ARRAY", span)?;
         Ok(Expr::Array { elements, ty: Type::array_of(ty) })
     }

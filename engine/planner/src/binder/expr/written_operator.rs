@@ -146,7 +146,7 @@ impl Binder<'_> {
         }
         match op {
             U::Minus => self.negate(bound, span),
-            U::Plus if bound.ty().is_number() => Ok(bound),
+            U::Plus if bound.ty().is_number() => Ok(super::coerce::without_domain(bound)),
             U::Not => {
                 let condition = self.condition(bound, "NOT", input.span())?;
                 Ok(Expr::Not(Box::new(condition)))

@@ -5,6 +5,7 @@ use crate::binder::Binder;
 use crate::binder::scope::{Level, Scope, ScopeColumn, ScopeTable, ident, name_parts, name_span};
 use crate::catalog::acl::Rights;
 use crate::catalog::{ColumnId, Relation, TableId, VirtualTable, system};
+use crate::plan::collation::Derivation;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{CompareOp, Expr, JoinKind};
 use quorate_types::error::{Error, Result, SqlState};
@@ -219,8 +220,14 @@ impl Binder<'_> {
             sides.push((a.expr(), b.expr()));
             // Equal strings may differ in a nondeterministic collation, so the side matters.
             let inexact = self.inexact_collation(&Vec::from_iter(&args), span)?;
+            let is_unconverted = |col: &Col| *col.ty.uncollated() == ty;
             let ty = match (inexact, kind) {
-                (None, _) => ty,
+                (None, _) if ty.base() != &ty => ty,
+                (None, JoinKind::Full) => Derivation::of(&args).carried_by(&ty),
+                (None, JoinKind::Right) => args[1].derivation().carried_by(&ty),
+                // An inner join prefers the side that has the type already.
+                (None, JoinKind::Inner) if !is_unconverted(&a) && is_unconverted(&b) => b.ty.clone(),
+                (None, _) => args[0].derivation().carried_by(&ty),
                 (Some(collation), JoinKind::Full) => ty.collated(collation),
                 (Some(_), _) => args[usize::from(kind == JoinKind::Right)].derivation().carried_by(ty.base()),
             };

@@ -148,14 +148,14 @@ impl Binder<'_> {
                 // JDBC sends the result of `{? = call f(?)}` as one more argument, of this type.
                 Expr::Parameter { ty: Type::Void, .. } if names.is_empty() => {}
                 bound => {
-                    if self.is_new_text() && self.is_cast_to_base(value, &bound)? {
+                    if self.is_cast_to_base(value, &bound)? {
                         arguments.cast_to_base.push(arguments.values.len());
                     }
                     arguments.values.push(bound);
                 }
             }
         }
-        Ok(arguments)
+        Ok(Arguments { is_stored: !self.is_new_text(), ..arguments })
     }
 
     /// The function that a call means; `None` if that is a built-in one.

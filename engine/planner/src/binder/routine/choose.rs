@@ -19,13 +19,22 @@ pub(super) struct Arguments {
     pub is_spread: bool,
     /// The positions of the arguments that are cast from a domain to its base.
     pub cast_to_base: Vec<usize>,
+    /// The call is in a stored text, where those casts do not count for the choice: they did not when it may have been written.
+    pub is_stored: bool,
 }
 
 impl Arguments {
     /// The types that count for the choice.
     fn declared(&self) -> impl Iterator<Item = &Type> {
-        let values = self.values.iter().enumerate();
-        values.map(|(at, value)| if self.cast_to_base.contains(&at) { value.ty() } else { value.declared_ty() })
+        self.values
+            .iter()
+            .enumerate()
+            .map(|(at, value)| if self.is_stored { value.declared_ty() } else { self.passed(at) })
+    }
+
+    /// The type that an argument gives to a polymorphic parameter.
+    fn passed(&self, at: usize) -> &Type {
+        if self.cast_to_base.contains(&at) { self.values[at].ty() } else { self.values[at].declared_ty() }
     }
 }
 
@@ -217,7 +226,7 @@ fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> 
     let (places, gathers) = places(routine, arguments)?;
     let (mut score, mut seen) = ([0, 0, 0, 0, usize::from(!gathers)], [Vec::new(), Vec::new()]);
     let mut bounds = Vec::new();
-    for ((value, written), place) in arguments.values.iter().zip(arguments.declared()).zip(&places) {
+    for (at, ((value, written), place)) in arguments.values.iter().zip(arguments.declared()).zip(&places).enumerate() {
         let (parameter, given) = (&routine.parameters[*place], value.ty());
         let is_element = gathers && parameter.mode == Mode::Variadic;
         if let Some(kind) = polymorphic(parameter.ty) {
@@ -231,7 +240,7 @@ fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> 
                     &ranged.element
                 }
                 _ if kind.oid == ANYENUM && given.labels().is_none() => return None,
-                _ => value.declared_ty(),
+                _ => arguments.passed(at),
             };
             seen[usize::from(kind.is_compatible)].push(element.without_modifiers());
             continue;
