@@ -11,7 +11,7 @@ use quorate_net::runtime::Instant;
 use quorate_planner::catalog::{Actor, DatabaseId};
 use std::time::Duration;
 
-/// How long one check waits for the oracle.
+/// How long one check waits for the oracle, and for the node to catch up.
 const ASKING: Duration = Duration::from_millis(500);
 /// A node stays ready for this long without the oracle, so that an election takes no node out of a load balancer.
 const GRACE: Duration = Duration::from_secs(10);
@@ -26,7 +26,9 @@ pub(super) fn live(node: &Node) -> Answer {
     verdict(node.failure().map(|failure| failure.message().to_owned()).into_iter().collect())
 }
 
-pub(super) async fn ready(site: &Site, node: &Node) -> Answer {
+/// With `caught-up` in the `query`, the node must also have caught up once since its start. Rollouts wait for that, and load
+/// balancers need not.
+pub(super) async fn ready(site: &Site, node: &Node, query: &str) -> Answer {
     let mut reasons: Vec<String> = node.failure().map(|failure| failure.message().to_owned()).into_iter().collect();
     if node.is_draining() {
         reasons.push("the node is draining".to_owned());
@@ -43,6 +45,9 @@ pub(super) async fn ready(site: &Site, node: &Node) -> Answer {
     if site.probes.0.lock().is_none_or(|answered| site.runtime.now() - answered > GRACE) {
         reasons.push("no transaction can begin: the oracle does not answer".to_owned());
         reasons.extend(node.outage().map(|outage| outage.to_string()));
+    }
+    if form_urlencoded::parse(query.as_bytes()).any(|(name, _)| name == "caught-up") {
+        reasons.extend(node.backlog(ASKING).await);
     }
     verdict(reasons)
 }

@@ -53,7 +53,7 @@ async fn route(site: &Site, visitor: Visitor, request: Request<Incoming>) -> Ans
     let (path, node) = (head.uri.path(), site.node());
     match (path, &node) {
         ("/livez" | "/healthz", Some(node)) => return probes::live(node),
-        ("/readyz", Some(node)) => return probes::ready(site, node).await,
+        ("/readyz", Some(node)) => return probes::ready(site, node, head.uri.query().unwrap_or_default()).await,
         _ => {}
     }
     if !visitor.uses_tls && !visitor.from.is_loopback() {

@@ -53,6 +53,26 @@ async fn a_draining_node_lives_and_is_not_ready() {
     node.shutdown().await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_without_its_replicas_is_ready_for_clients_but_not_for_a_rollout() {
+    let first = Node::in_memory().start().await.unwrap();
+    let join = async || Node::in_memory().join(first.create_join_token().await.unwrap().to_string()).start().await;
+    let (second, lost) = (join().await.unwrap(), join().await.unwrap());
+    first.wait_for_replicas(3).await.unwrap();
+    let name = Some("localhost:0".to_owned());
+    lost.known_as(name.clone());
+    lost.announce(None).await.unwrap();
+    lost.shutdown().await.unwrap();
+    let new = join().await.unwrap();
+    new.known_as(name);
+    let listener = HttpListener::bind(([127, 0, 0, 1], 0).into(), &new, &ServerOptions::default()).await.unwrap();
+    while status(&listener, "GET /readyz HTTP/1.0", "").await != 200 {}
+    assert_eq!(status(&listener, "GET /readyz?caught-up HTTP/1.0", "").await, 503);
+    for node in [first, second, new] {
+        node.kill().await;
+    }
+}
+
 #[tokio::test]
 async fn requests_need_our_name_our_origin_and_the_token() {
     let (node, listener) = listen("127.0.0.1:0").await;

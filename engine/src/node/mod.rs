@@ -133,6 +133,8 @@ pub(crate) struct Inner {
     sizes: Arc<placement::Sizes>,
     loads: placement::Loads,
     scrubber: health::damage::Scrubber,
+    #[cfg(feature = "http")]
+    catch_up: health::catch_up::CatchUp,
     engine: Arc<dyn quorate_storage::Engine>,
     monitor: Arc<quorate_exec::monitor::Monitor>,
     /// Held for a copy.

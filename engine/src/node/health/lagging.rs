@@ -21,14 +21,17 @@ const ANSWER: Duration = Duration::from_secs(2);
 impl Inner {
     /// The lagging voters of the ranges of those `leaders` that answer. In a cluster with older releases only this node does.
     pub(super) async fn all_lagging(&self, leaders: Vec<NodeId>) -> Vec<(RangeId, NodeId)> {
-        let ask = |node: NodeId| async move {
-            if node == self.id {
-                return self.runtime.timeout(ANSWER, self.lagging()).await;
-            }
-            self.running.store.version().has(Feature::Marks).then_some(())?;
-            codec::decode(&self.call(node, LAGGING, Vec::new(), ANSWER).await?).ok()
-        };
-        join_all(leaders.into_iter().map(ask)).await.into_iter().flatten().flatten().collect()
+        let answers = join_all(leaders.into_iter().map(|leader| self.lagging_of(leader))).await;
+        answers.into_iter().flatten().flatten().collect()
+    }
+
+    /// The lagging voters of the ranges that one node leads, if it answers.
+    pub(super) async fn lagging_of(&self, leader: NodeId) -> Option<Vec<(RangeId, NodeId)>> {
+        if leader == self.id {
+            return self.runtime.timeout(ANSWER, self.lagging()).await;
+        }
+        self.running.store.version().has(Feature::Marks).then_some(())?;
+        codec::decode(&self.call(leader, LAGGING, Vec::new(), ANSWER).await?).ok()
     }
 
     /// The lagging voters of the ranges that this node leads.

@@ -11,6 +11,7 @@
 //! | `census.rs` | all ranges and nodes, with a quorum and without one |
 //! | `info.rs` | the cluster as SQL sessions see it |
 //! | `lagging.rs` | voters that do not keep up with their leaders |
+//! | `catch_up.rs` | whether a started node carries its replicas again, for rollouts |
 //! | `warnings.rs` | conditions that need an operator |
 //! | `metrics.rs` | the node's metrics, in the OpenMetrics format |
 //! | `work.rs` | counts of requests, messages and entries, and the CPU time of threads |
@@ -19,6 +20,8 @@
 //! | `damage.rs` | paces the scrub, and reports damaged replicas |
 
 pub(super) mod ailments;
+#[cfg(feature = "http")]
+pub(super) mod catch_up;
 pub(super) mod census;
 mod checksum;
 pub(super) mod damage;

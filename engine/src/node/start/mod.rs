@@ -466,6 +466,8 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         monitor,
         stored: Mutex::default(),
         scrubber: Default::default(),
+        #[cfg(feature = "http")]
+        catch_up: Default::default(),
         ordered: Arc::default(),
         budget: profile.budget,
         gateway: OnceLock::new(),

@@ -1,7 +1,7 @@
 //! Tests of whole nodes. This file has those with corrupt disks and with restarts.
 //!
 //! `aging.rs` tests nodes whose data is older than their process, and `stored_sql.rs` data of earlier cluster versions.
-//! `memory.rs` tests the budget of memory, and `hold.rs` a held upgrade.
+//! `memory.rs` tests the budget of memory, `hold.rs` a held upgrade, and `catch_up.rs` the readiness for rollouts.
 
 #[cfg(test)]
 mod stored_sql;
@@ -14,6 +14,9 @@ mod memory;
 
 #[cfg(test)]
 mod hold;
+
+#[cfg(all(test, feature = "http"))]
+mod catch_up;
 
 use super::{MemoryStorage, Network, Node, NodeOptions, Recovery, Storage};
 use crate::error::{Error, SqlState};
