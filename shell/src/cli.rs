@@ -1,7 +1,7 @@
 //! The command line: its parsed form, the dispatch to a command, and the exit.
 
 use crate::command::{
-    self, backup, bench, changes, cluster, completions, console, demo, import, migrate, sql, start, version,
+    self, backup, bench, changes, cluster, completions, console, demo, import, manpages, migrate, sql, start, version,
 };
 use crate::exit::{Exit, Failure};
 use crate::logging::{self, LogFormat};
@@ -71,6 +71,8 @@ enum Command {
     Bench(bench::BenchArgs),
     /// Print the completions for a shell
     Completions(completions::CompletionsArgs),
+    /// Write the manual pages
+    Manpages(manpages::ManpagesArgs),
     /// Print the version
     Version(version::VersionArgs),
 }
@@ -122,6 +124,7 @@ pub fn run() -> ExitCode {
         Command::Bench(args) => bench::run(&context, args),
         Command::Console(args) => console::run(&context, &args),
         Command::Completions(args) => completions::run(&args),
+        Command::Manpages(args) => manpages::run(&args),
         Command::Version(args) => version::run(&args),
     };
     match done {

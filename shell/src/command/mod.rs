@@ -10,6 +10,7 @@ pub mod demo;
 mod founding;
 pub mod import;
 mod local;
+pub mod manpages;
 pub(crate) mod migrate;
 mod playground;
 mod relay;
