@@ -24,6 +24,12 @@ pub struct Scratch {
 }
 
 impl Scratch {
+    /// The directory that holds its files.
+    #[must_use]
+    pub fn directory(&self) -> &std::path::Path {
+        &self.directory
+    }
+
     /// Uses `directory`, and removes what an earlier process left there.
     ///
     /// # Errors

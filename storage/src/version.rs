@@ -16,7 +16,7 @@
 //!                                   CheckedTopN
 //!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
 //!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks, LoadReports, Gaps, LocalCopies,
-//!                                   StorageIds, SharedSecret, StatisticsObjects, RowStamps
+//!                                   StorageIds, SharedSecret, StatisticsObjects, RowStamps, Progress
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -139,6 +139,8 @@ pub enum Feature {
     StatisticsObjects,
     /// Tables whose rows store a stamp of the transaction that wrote them, which SQL reads as `xmin`.
     RowStamps,
+    /// Nodes tell how far their index builds, copies and analyses have come.
+    Progress,
 }
 
 impl Feature {
@@ -190,7 +192,8 @@ impl Feature {
             | Feature::StorageIds
             | Feature::SharedSecret
             | Feature::StatisticsObjects
-            | Feature::RowStamps => 6,
+            | Feature::RowStamps
+            | Feature::Progress => 6,
         }
     }
 }

@@ -10,6 +10,7 @@ mod released;
 mod sessions;
 mod simulated;
 mod tidy;
+mod tools;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -118,6 +118,10 @@ pub enum SessionCall {
     ExportSnapshot,
     /// `setval`: the sequence, the value, and whether that counts as taken.
     SetSequence(SequenceId, i64, bool),
+    /// `pg_sequence_last_value(sequence)`
+    LastValue(SequenceId),
+    /// `age(xid)`
+    Age(u32),
 }
 
 impl SessionCall {
@@ -161,12 +165,24 @@ impl SessionCall {
                 Broadcast::SequenceSet(counter).tell(context.client).await;
                 Ok(Value::Int8(*value))
             }
+            SessionCall::LastValue(id) => {
+                let last = sequence::last_states(context.client, &context.env.facts, vec![*id]).await?.remove(id);
+                Ok(last.filter(|last| last.called).map(|last| last.last).into())
+            }
+            SessionCall::Age(xid) => {
+                Ok(Value::Int4(age(*xid, state.transaction_id().unwrap_or(context.txn.read_id().0))))
+            }
             SessionCall::ExportSnapshot => {
                 context.txn.keep_snapshot();
                 Ok(Value::text(snapshot_name(context.txn.read_id())))
             }
         }
     }
+}
+
+/// The IDs from an `xid`, which is the lower half of one, up to `now`. As in PostgreSQL, 0 to 2 are older than all others.
+fn age(xid: u32, now: u64) -> i32 {
+    if xid < 3 { i32::MAX } else { (now as u32).wrapping_sub(xid).cast_signed() }
 }
 
 async fn lock(context: &mut Context<'_>, claim: &Claim, wait: LockWait) -> Result<Value> {

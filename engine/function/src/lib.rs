@@ -56,6 +56,7 @@ mod volatility;
 
 pub use builtin::{Body, Builtin, Function};
 pub use call::Call;
+pub use postgres::refused::{refusal, refused_signatures};
 pub use postgres::{is_in_postgres, is_sql_json};
 pub use signature::{Param, Signature, names, signatures};
 pub use time::{is_finite, time_of_day};

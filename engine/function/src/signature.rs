@@ -67,7 +67,7 @@ impl Builtin {
 }
 
 impl Signature {
-    fn read(text: &'static str, function: Function) -> Signature {
+    pub(crate) fn read(text: &'static str, function: Function) -> Signature {
         let (name, rest) = text.split_once('(').unwrap_or_default();
         let (list, result) = rest.split_once(") -> ").unwrap_or_default();
         let (mut params, mut names, mut required) = (Vec::new(), Vec::new(), 0);

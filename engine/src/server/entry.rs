@@ -24,6 +24,7 @@ use crate::error::{Error, SqlState};
 use crate::session::{Gateway, Session, StartupParams};
 use quorate_exec::cluster::Trust;
 use quorate_exec::monitor::Peer;
+use quorate_exec::settings::Unit;
 use socket2::{SockRef, TcpKeepalive};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -34,6 +35,9 @@ use tokio::time::Instant;
 /// How long a client may be silent before TCP keep-alive probes begin: up to nine, at a sixth of this interval.
 const KEEPALIVE: Duration = Duration::from_secs(60);
 
+/// The end of a connection that has no address.
+const NOWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(std::net::Ipv4Addr::UNSPECIFIED), 0);
+
 /// The state needed to admit clients.
 pub(super) struct Entry {
     pub(super) gateway: Arc<Gateway>,
@@ -43,13 +47,15 @@ pub(super) struct Entry {
     pub(super) certificates: Option<Certificates>,
     pub(super) passwords: Passwords,
     pub(super) trust: Trust,
+    /// The address that the listener is bound to.
+    pub(super) address: IpAddr,
 }
 
 /// A client that has sent its startup request.
 struct Client {
     from: IpAddr,
-    /// The client's port, and the listener's.
-    ports: [u16; 2],
+    /// The client's end of the connection, and the server's.
+    ends: [SocketAddr; 2],
     shown: Option<Arc<Shown>>,
     /// The deadline for authentication.
     deadline: Instant,
@@ -70,8 +76,16 @@ struct Opened {
 pub async fn serve_simulated(gateway: Arc<Gateway>, stream: Box<dyn quorate_pgclient::Stream>) {
     let (options, passwords) = (ServerOptions::default(), Passwords::new(gateway.clone()));
     let registry = Arc::new(Registry::new(&options));
-    let entry = Entry { gateway, options, registry, certificates: None, passwords, trust: Trust::Always };
-    quorate_types::interrupt::share_thread(entry.receive(Arrival::local(stream), [0; 2], Room::UNLIMITED)).await;
+    let entry = Entry {
+        gateway,
+        options,
+        registry,
+        certificates: None,
+        passwords,
+        trust: Trust::Always,
+        address: NOWHERE.ip(),
+    };
+    quorate_types::interrupt::share_thread(entry.receive(Arrival::local(stream), [NOWHERE; 2], Room::UNLIMITED)).await;
 }
 
 impl Entry {
@@ -85,15 +99,14 @@ impl Entry {
         if let Err(error) = SockRef::from(&socket).set_tcp_keepalive(&alive) {
             tracing::debug!(%error, "SO_KEEPALIVE was refused");
         }
-        let ports =
-            [socket.peer_addr(), socket.local_addr()].map(|address| address.map_or(0, |address| address.port()));
+        let ends = [socket.peer_addr(), socket.local_addr()].map(|address| address.unwrap_or(NOWHERE));
         match Arrival::new(socket) {
-            Ok(arrival) => self.receive(arrival, ports, room).await,
+            Ok(arrival) => self.receive(arrival, ends, room).await,
             Err(_) => tracing::debug!("a client was gone at once"),
         }
     }
 
-    async fn receive(&self, mut arrival: Arrival, ports: [u16; 2], room: Room) {
+    async fn receive(&self, mut arrival: Arrival, ends: [SocketAddr; 2], room: Room) {
         let (runtime, patience) = (&self.gateway.runtime, self.options.startup_timeout);
         let deadline = runtime.now() + patience;
         let Some(purpose) = runtime.timeout(patience, arrival.negotiate(self.certificates.as_ref())).await else {
@@ -102,7 +115,7 @@ impl Entry {
         let Some(socket) = arrival.socket else { return };
         let (read, write) = split(socket);
         let (input, mut output) = (Input::new(read, self.options.max_message_bytes), Output::new(write));
-        let client = Client { from: arrival.from, ports, shown: arrival.shown, deadline, room };
+        let client = Client { from: arrival.from, ends, shown: arrival.shown, deadline, room };
         let opened = match purpose {
             Ok(Purpose::Session(wish)) => self.open(wish, &client, input, &mut output).await.map(Some),
             Ok(Purpose::Cancel { process_id, secret }) => {
@@ -138,12 +151,13 @@ impl Entry {
             self.check(&user, client, &session, &mut input, output).await?;
         }
         output.authenticated()?;
-        let [port, server_port] = client.ports;
-        session.set_peer(Peer {
-            client: SocketAddr::new(client.from, port),
-            server_port,
-            uses_tls: client.shown.is_some(),
-        });
+        let [own, server] = client.ends;
+        let from = SocketAddr::new(client.from, own.port());
+        session
+            .set_peer(Peer { client: from, server_port: server.port(), uses_tls: client.shown.is_some() }, server.ip());
+        session.tell("listen_addresses", self.address.to_string());
+        session.tell("port", server.port().to_string());
+        session.tell("authentication_timeout", Unit::Seconds.show(self.options.startup_timeout.as_secs_f64().ceil()));
         session.tell("ssl", if self.certificates.is_some() { "on" } else { "off" });
         session.tell("max_connections", self.options.max_connections.to_string());
         session.tell("superuser_reserved_connections", self.options.reserved().to_string());

@@ -74,7 +74,10 @@ impl Listener {
         };
         gateway.cluster.note_listener(trust);
         let passwords = Passwords::new(gateway.clone());
-        Listener::serve(socket, Entry { gateway, options, registry, certificates, passwords, trust })
+        Listener::serve(
+            socket,
+            Entry { gateway, options, registry, certificates, passwords, trust, address: address.ip() },
+        )
     }
 
     fn serve(socket: TcpListener, entry: Entry) -> Result<Listener> {

@@ -42,8 +42,8 @@ impl Session {
     }
 
     /// Notes the connection that the session serves.
-    pub(crate) fn set_peer(&self, peer: quorate_exec::monitor::Peer) {
-        self.state.activity.set_peer(peer);
+    pub(crate) fn set_peer(&self, peer: quorate_exec::monitor::Peer, server: std::net::IpAddr) {
+        self.state.activity.set_peer(peer, server);
     }
 
     /// Shows the text that the session begins to work on, which its statements may not repeat verbatim.

@@ -8,8 +8,8 @@ use super::statement::prepared::describe;
 use super::transaction::begin::Purpose;
 use super::{ColumnDesc, CommandTag, Notice, Row, Session};
 use crate::error::{Error, SqlState};
-use quorate_exec::settings::{Setter, boolean, joined, names, needs_rights, unknown_setting};
-use quorate_planner::catalog::CatalogView;
+use quorate_exec::settings::{Setter, boolean, joined, may_read, names, needs_rights, unknown_setting};
+use quorate_planner::catalog::{Actor, CatalogView};
 use quorate_planner::parser::{IsolationLevel, TransactionModes};
 use quorate_planner::plan::OutputColumn;
 use quorate_types::{Text, Type, Value};
@@ -129,8 +129,11 @@ impl Session {
 
     pub(super) fn show(&self, name: Option<&str>) -> Result<Execution, Error> {
         let text = |text: &str| Value::Text(Text::new(text));
+        let rights = self.gateway.catalog.latest().unwrap_or_default();
+        let actor = Actor::new(&rights, self.database_id, self.identity.current_role());
         let rows: Vec<Row> = match name {
             Some(name) => {
+                may_read(&actor, name)?;
                 let value = self.setting(name).ok_or_else(|| unknown_setting(name))?;
                 vec![vec![text(&value)]]
             }
@@ -138,7 +141,8 @@ impl Session {
                 let row = |name: &'static str, about| {
                     vec![text(name), text(&self.setting(name).unwrap_or_default()), text(about)]
                 };
-                self.settings.all().map(|(definition, _)| row(definition.name, definition.about)).collect()
+                let shown = self.settings.all().filter(|(definition, _)| may_read(&actor, definition.name).is_ok());
+                shown.map(|(definition, _)| row(definition.name, definition.about)).collect()
             }
         };
         Ok(Execution::with_rows(CommandTag::new("SHOW"), Some(show_columns(name)), rows))

@@ -133,6 +133,7 @@ impl Session {
     pub fn new(gateway: Arc<Gateway>, params: StartupParams) -> Session {
         let mut settings = Settings::new();
         settings.set_fixed("session_authorization", params.user.clone());
+        gateway.cluster.presets().into_iter().for_each(|(name, value)| settings.set_fixed(name, value));
         let path = SearchPath::new(DatabaseId::default(), Vec::new());
         let cancel = CancelHandle::default();
         let memory = gateway.memory.session();

@@ -157,6 +157,11 @@ pub trait ClusterInfo: Send + Sync {
     async fn prepared(&self) -> Result<Vec<PreparedTransaction>>;
     /// The ranges, locks, transactions and commit counts of each reachable node.
     async fn inspect(&self) -> Result<Vec<(u64, Inspection)>>;
+    /// The settings that describe this node, with their values.
+    #[doc(hidden)]
+    fn presets(&self) -> Vec<(&'static str, String)> {
+        Vec::new()
+    }
     /// The counters and the history of this node.
     #[doc(hidden)]
     fn monitor(&self) -> Option<Arc<Monitor>> {

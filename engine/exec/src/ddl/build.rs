@@ -6,6 +6,7 @@ use crate::Row;
 use crate::dml::{Exclusion, TableLayout, are_new, clashing_keys, duplicated_key, find_keys, refuse_newer_values};
 use crate::eval::{Authority, Env, as_owner};
 use crate::keys::{IndexLayout, UniqueKey};
+use crate::monitor::Command;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::stored::Used;
@@ -75,8 +76,11 @@ pub async fn build_index(writer: &mut Writer<'_, '_>, table: &Table, index: &Ind
     let layout = TableLayout::of_index(table, index);
     let bound = bind_indexes(&writer.view, &layout.table)?;
     let (mut rows, mut bulk) = (Rows::new(writer, &layout), BulkWriter::new(&layout));
+    let tracker = writer.context.env.facts.state.activity.track(Command::CreateIndex, table.id.0);
+    tracker.update(|progress| progress.index = index.id.0);
     while let Some(mut page) = rows.next(writer).await? {
         writer.context.env.facts.job.wrote(page.len());
+        tracker.update(|progress| progress.rows += page.len() as u64);
         compute(writer.context.env, &writer.view, &layout, &bound, &mut page).await?;
         bulk.write(writer, Some(0), &page).await?;
     }

@@ -26,6 +26,7 @@ use crate::catalog::{GATE_OF_WRITES, store};
 use crate::dml::{TableLayout, are_new};
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
+use crate::monitor::{Command, Phase, Tracker};
 use quorate_net::runtime::Runtime;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::definition::for_all;
@@ -65,7 +66,8 @@ pub async fn create_index(
     index: &NewIndex,
     concurrently: bool,
 ) -> Result<()> {
-    let (unfinished, index) = build(context, table, index, concurrently).await?;
+    let command = if concurrently { Command::CreateIndexConcurrently } else { Command::CreateIndex };
+    let (unfinished, index) = build(context, table, index, command).await?;
     unfinished.finish(&index.name).await
 }
 
@@ -85,7 +87,7 @@ pub async fn reindex(context: &mut Context<'_>, indexes: &[(Arc<Table>, NewIndex
             let name = names.find(|name| catalog.relation_in(table.schema, name).is_none()).unwrap_or_default();
             let second =
                 Index { id: IndexId(0), name, constraint: false, parent: None, is_identity: false, ..index.clone() };
-            let (guard, built) = build(context, &table, &second, true).await?;
+            let (guard, built) = build(context, &table, &second, Command::ReindexConcurrently).await?;
             (new.id, new.ready, unfinished) = (built.id, true, Some(guard));
         }
         let comments: Vec<_> = catalog.comments_on(index.id.0).map(|(part, text)| (part, text.to_owned())).collect();
@@ -111,7 +113,7 @@ async fn build(
     context: &mut Context<'_>,
     table: &Arc<Table>,
     index: &NewIndex,
-    concurrently: bool,
+    command: Command,
 ) -> Result<(Unfinished, Index)> {
     let (client, facts) = (context.client, context.env.facts.clone());
     let is_new = table.index(index.id).is_none();
@@ -120,7 +122,9 @@ async fn build(
     let bound = bind_indexes(&facts.catalog, &layout.table)?;
     let runtime = facts.runtime.clone();
     let unfinished = Unfinished { client: client.clone(), runtime, table: table.id, index: index.id, ready: false };
-    if is_new && concurrently {
+    let tracker = facts.state.activity.track(command, table.id.0);
+    tracker.update(|progress| (progress.index, progress.phase) = (index.id.0, Phase::Waiting));
+    if is_new && command != Command::CreateIndex {
         super::lull::without_writers(context, table.id, announce(client, table, &index)).await?;
     } else if is_new {
         let mark = facts.state.keeper.mark();
@@ -131,7 +135,9 @@ async fn build(
     }
     let columns = Some(index.used_columns().into_iter().map(|column| column.0).collect());
     let empty_at = is_new.then(|| context.txn.read_id());
-    let filler = Filler { layout: &layout, index: &layout.secondary[0], bound, columns, job: &facts.job, empty_at };
+    tracker.update(|progress| progress.phase = Phase::Scanning);
+    let (job, tracker) = (&*facts.job, &tracker);
+    let filler = Filler { layout: &layout, index: &layout.secondary[0], bound, columns, job, tracker, empty_at };
     let held = match fill(client, &facts.runtime, context.env, filler).await {
         Ok(held) => held,
         Err(Failed { error, row }) => {
@@ -139,6 +145,7 @@ async fn build(
             return Err(row.map_or(error, |row| not_unique(context.env, &layout, Some(0), &row)));
         }
     };
+    tracker.update(|progress| progress.phase = Phase::Finishing);
     if let Some(space) = &layout.secondary[0].space
         && let Err(error) = crate::cells::drain(client, &facts.state.notes.node, space, &facts.job, held).await
     {
@@ -259,6 +266,7 @@ async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Fil
             match commit.await.map_err(|error| Error::internal(format!("a commit of index entries ended: {error}")))? {
                 Ok(()) => {
                     filler.job.wrote(batch.rows);
+                    filler.tracker.update(|progress| progress.rows += batch.rows as u64);
                     held += batch.held;
                     most += batch.size / 4;
                 }
@@ -297,6 +305,7 @@ struct BackfillBatch {
 
 struct Filler<'j> {
     job: &'j Job,
+    tracker: &'j Tracker,
     layout: &'j TableLayout,
     index: &'j IndexLayout,
     bound: Vec<BoundIndex>,

@@ -156,7 +156,7 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             let method = IndexMethod::ALL.into_iter().find(|method| method.oid() == oid(call, 0));
             Ok(method.map(|method| able.contains(&method.name())).into())
         }
-        F::SequenceLastValue => Ok(Value::Null),
+        F::SequenceLastValue => super::session::reserved_value(call),
         // One bit each for UPDATE, INSERT and DELETE.
         F::IsUpdatable => {
             Ok(Value::Int4(updatable(call).map_or(0, |columns| if columns.contains(&true) { 28 } else { 16 })))

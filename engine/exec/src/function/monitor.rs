@@ -6,12 +6,14 @@ use crate::broadcast::Broadcast;
 use crate::cluster::ClusterCall;
 use crate::monitor::call::{Counter, MonitorCall};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{DatabaseId, Index, Relation, Table};
+use quorate_planner::catalog::{DatabaseId, Index, Relation, RoleId, Table};
 use quorate_planner::plan::CatalogFn;
 use quorate_storage::Span;
-use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Array, Type, Value};
 use std::time::Duration;
+
+const DEFAULT_TABLESPACE: u32 = 1_663;
 
 fn ask(call: &Call<'_>, wanted: MonitorCall) -> Result<Value> {
     ask_cluster(call, ClusterCall::Monitor(wanted), "a function that asks all nodes")
@@ -98,10 +100,21 @@ pub fn database_size(call: &Call<'_>) -> Result<Value> {
 
 /// All tables are in the only tablespace, `pg_default`.
 pub fn tablespace_size(call: &Call<'_>) -> Result<Value> {
-    const DEFAULT: u32 = 1_663;
-    let is_default = call.arg(0).as_str().map_or_else(|| oid(call) == DEFAULT, |name| name == "pg_default");
+    let is_default = call.arg(0).as_str().map_or_else(|| oid(call) == DEFAULT_TABLESPACE, |name| name == "pg_default");
     let tables = call.env.facts.catalog.tables().filter(|_| is_default);
     size(call, tables.flat_map(|table| spans(table, |_| true)).collect())
+}
+
+/// `pg_ls_tmpdir`. The files of spilled rows have no names, so one row stands for all of the node.
+pub fn spilled_files(call: &Call<'_>) -> Result<Value> {
+    const MONITOR: RoleId = RoleId(3_373);
+    if !call.env.facts.actor.holds(MONITOR) {
+        refuse_others(call, "pg_ls_tmpdir")?;
+    }
+    let is_default = call.given(0).is_none() || oid(call) == DEFAULT_TABLESPACE;
+    let bytes = i64::try_from(call.env.facts.memory.spill_area().used()).ok().filter(|bytes| is_default && *bytes > 0);
+    let file = bytes.map(|bytes| Value::Record(["spilled rows".into(), bytes.into(), Value::Null].into()));
+    Ok(Value::Array(Array::new(Type::Record, Vec::from_iter(file)).into()))
 }
 
 fn spans(table: &Table, wanted: impl Fn(&Index) -> bool) -> Vec<Span> {

@@ -5,13 +5,14 @@ use super::{Call, monitor, text_value};
 use crate::broadcast::Broadcast;
 use crate::cluster::{ClusterCall, call_is_misplaced};
 use crate::eval::Drawn;
+use crate::monitor::address;
 use crate::session_call::{SessionCall, advisory_claim, advisory_name, sharing};
 use crate::settings::table::SERVER_VERSION;
-use crate::settings::unknown_setting;
+use crate::settings::{may_read, unknown_setting};
 use quorate_function::extension::uuid;
 use quorate_planner::catalog::SequenceId;
 use quorate_planner::catalog::TableId;
-use quorate_planner::catalog::acl::Rights;
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::plan::SessionFn;
 use quorate_txn::{CommitToken, LockWait, TokenError};
 use quorate_types::datetime::add_interval_zoned;
@@ -114,7 +115,11 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::IsInRecovery => Ok(Value::Bool(false)),
         F::PostmasterStartTime | F::ConfLoadTime => Ok(Value::Timestamptz(facts.started)),
         F::ClientEncoding => Ok(text_value(call.env.setting("client_encoding").unwrap_or_default())),
-        F::InetClientAddr => Ok(facts.state.activity.peer().map(|peer| peer.client.ip().to_string()).into()),
+        F::InetClientAddr => Ok(facts.state.activity.peer().map(|peer| address(peer.client.ip())).into()),
+        F::InetClientPort => Ok(facts.state.activity.peer().map(|peer| i32::from(peer.client.port())).into()),
+        F::InetServerAddr => Ok(facts.state.activity.server().map(address).into()),
+        F::TransactionAge => ask_session(call, SessionCall::Age(call.int(0) as u32), "age(xid)"),
+        F::SpilledFiles => monitor::spilled_files(call),
         F::InetServerPort => Ok(facts.state.activity.peer().map(|peer| i32::from(peer.server_port)).into()),
         F::AdvisoryUnlockAll => ask_session(call, SessionCall::UnlockAll, "pg_advisory_unlock_all()"),
         F::Scrub => monitor::scrub(call),
@@ -264,6 +269,15 @@ fn current_value(call: &Call<'_>) -> Result<Value> {
     })
 }
 
+/// `pg_sequence_last_value`: the column `last_value` of `pg_sequences`.
+pub(super) fn reserved_value(call: &Call<'_>) -> Result<Value> {
+    let id = sequence(call)?;
+    if !crate::sequence::may_see_value(&call.env.facts, id) {
+        quorate_planner::plan::needs::denied_object(&call.env.facts.rights, ObjectClass::Sequence, id.0)?;
+    }
+    ask_session(call, SessionCall::LastValue(id), "pg_sequence_last_value(sequence)")
+}
+
 /// The sequence may be one that a SECURITY DEFINER routine has used.
 fn last_value(call: &Call<'_>) -> Result<Value> {
     let last = call.env.facts.session_sequences.values.lock();
@@ -307,6 +321,7 @@ fn current_schemas(call: &Call<'_>) -> Value {
 }
 
 fn current_setting(call: &Call<'_>) -> Result<Value> {
+    may_read(&call.env.facts.actor, call.text(0))?;
     match call.env.setting(call.text(0)) {
         Some(value) => Ok(text_value(value)),
         None if call.given(1).is_some_and(Value::is_true) => Ok(Value::Null),

@@ -4,6 +4,7 @@
 //! that ended sessions have left behind.
 
 use super::Monitor;
+use super::progress::{Command, Progress, Tracker};
 use super::statements::Finished;
 use crate::change::Change;
 use crate::eval::wall_to_pg;
@@ -17,7 +18,8 @@ use quorate_txn::inspect::shown_statement;
 use quorate_txn::{Attempt, Keeper};
 use quorate_types::error::SqlState;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::net::IpAddr;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// Bytes of a statement that are kept, as PostgreSQL's `track_activity_query_size`.
@@ -174,6 +176,8 @@ struct Live {
     began: Option<Instant>,
     changed: Option<Instant>,
     tally: Tally,
+    server: Option<IpAddr>,
+    progress: Weak<Mutex<Progress>>,
 }
 
 /// The sessions of a node.
@@ -207,6 +211,12 @@ impl Sessions {
             SessionStatus { statement, changed, query: shown_statement(&live.status.query), ..live.status.clone() }
         };
         self.0.lock().present.values().map(status).collect()
+    }
+
+    pub(super) fn progress(&self) -> Vec<Progress> {
+        let register = self.0.lock();
+        let running = register.present.values().filter_map(|(live, _)| live.lock().progress.upgrade());
+        running.map(|progress| *progress.lock()).collect()
     }
 
     /// The attempts under which sessions hold named locks, each with its session.
@@ -286,9 +296,23 @@ impl Activity {
         });
     }
 
-    /// Notes the session's connection.
-    pub fn set_peer(&self, peer: Peer) {
-        self.live.lock().status.peer = Some(peer);
+    /// Notes the session's connection, and the address at which that has reached the node.
+    pub fn set_peer(&self, peer: Peer, server: IpAddr) {
+        let mut live = self.live.lock();
+        (live.status.peer, live.server) = (Some(peer), Some(server));
+    }
+
+    pub(crate) fn server(&self) -> Option<IpAddr> {
+        self.live.lock().server
+    }
+
+    /// Lists a command of the session on a relation, until the result is dropped.
+    pub fn track(&self, command: Command, relation: u32) -> Tracker {
+        let mut live = self.live.lock();
+        let SessionStatus { pid, role, database, .. } = live.status;
+        let tracker = Tracker::new(Progress::new((pid, role, database), command, relation));
+        live.progress = tracker.watch();
+        tracker
     }
 
     pub(crate) fn peer(&self) -> Option<Peer> {

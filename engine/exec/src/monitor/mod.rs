@@ -3,6 +3,7 @@
 //! ```text
 //!   session ──► activity.rs     its state and counters, under a mutex that only readers contend for
 //!           ──► statements.rs   counters by role, database and shape, shared by the node's sessions
+//!           ──► progress.rs     how far its index build, COPY or ANALYZE has come
 //!           ──► slots.rs        the replication slots that it uses
 //!   node    ──► history.rs      rings of events, slow statements, commits, heat and samples of metrics
 //!
@@ -16,12 +17,14 @@
 mod activity;
 pub(crate) mod call;
 mod history;
+mod progress;
 mod slots;
 mod statements;
 pub(crate) mod waits;
 
 pub use activity::{Activity, Counts, Peer, SessionStatus, State, TableCounts, Tally};
 pub use history::{CommitSample, CommitStep, Event, HeatBucket, History, SERIES, Sample, SlowStatement};
+pub use progress::{Command, Phase, Progress, Tracker};
 pub use slots::{SlotClaim, SlotUse, StreamProgress};
 pub use statements::{Finished, Shape, ShapeCounts, ShapeStatus, Shapes};
 
@@ -31,8 +34,11 @@ use bincode::{Decode, Encode};
 use quorate_net::Runtime;
 use quorate_storage::{Span, codec};
 use quorate_txn::Client;
+use quorate_types::Value;
 use quorate_types::error::SqlState;
+use quorate_types::named::base::inet::Inet;
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::atomic::AtomicU64;
 
 /// The text that stands for a statement which the role may not see, as in PostgreSQL.
@@ -86,6 +92,8 @@ pub enum Question {
     Delayed,
     /// A [`Work`]. Requires `Feature::LoadReports`.
     Work,
+    /// A list of [`Progress`]. Requires `Feature::Progress`.
+    Progress,
 }
 
 /// The work of a node since its start. Pairs count what it has sent, and what it has received.
@@ -164,6 +172,7 @@ impl Monitor {
                 contention.sessions.extend(self.sessions.lock_holders());
                 codec::encode(&contention)
             }
+            Question::Progress => codec::encode(&self.sessions.progress()),
             Question::Slots => codec::encode(&self.slots.list()),
             Question::Delayed => codec::encode(&client.admission().delayed_sessions()),
             Question::Shapes => codec::encode(&self.shapes.list()),
@@ -197,6 +206,14 @@ impl Monitor {
     /// Forgets the counters of dropped tables.
     pub fn retain_tables(&self, exists: impl Fn(u32) -> bool) {
         self.sessions.retain_tables(exists);
+    }
+}
+
+/// The `inet` of an end of a connection.
+pub(crate) fn address(address: IpAddr) -> Value {
+    match address.to_canonical() {
+        IpAddr::V4(address) => Inet { is_v6: false, address: address.to_bits().into(), length: 32 }.value(),
+        IpAddr::V6(address) => Inet { is_v6: true, address: address.to_bits(), length: 128 }.value(),
     }
 }
 

@@ -24,6 +24,7 @@ use futures::FutureExt;
 use futures::future::Shared;
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Sequence, SequenceId, SequenceOptions};
 use quorate_txn::{Client, LockMode, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
@@ -289,6 +290,12 @@ fn begin_refill(client: &Client, facts: &Facts, sequence: &Arc<Sequence>, supply
         drop(ended.send(taken.map(drop).map_err(Arc::new)));
     });
     refill
+}
+
+/// Whether the current role may see the last value of a sequence.
+pub(crate) fn may_see_value(facts: &Facts, id: SequenceId) -> bool {
+    let rights = facts.actor.rights_on(&facts.rights, ObjectClass::Sequence, id.0);
+    facts.actor.superuser || rights.has(Rights::SELECT) || rights.has(Rights::USAGE)
 }
 
 /// The last values handed out, as far as this node knows. The unused rest of its own blocks does not count.

@@ -1,15 +1,16 @@
 //! The check of a new value by the kind of its setting, and the kinds with a syntax of their own: encodings, styles and zones.
 
-use super::table::{Definition, ISOLATION_LEVELS, Kind};
+use super::table::{Definition, ISOLATION_LEVELS, Kind, Preset};
 use super::value::{self, Unit, boolean, choose, invalid};
 use quorate_types::error::{Error, SqlState};
 use quorate_types::{DateOrder, DateStyle, IntervalStyle, Zone};
 
 pub(super) fn changeable(definition: &Definition) -> Result<(), Error> {
-    let why = match definition.kind {
-        Kind::Fixed => "cannot be changed",
-        Kind::Start => "cannot be changed without restarting the server",
-        _ => return Ok(()),
+    let why = match definition.preset {
+        Some(Preset::Build) => "cannot be changed",
+        Some(Preset::Start) => "cannot be changed without restarting the server",
+        Some(Preset::Reload) => "cannot be changed now",
+        None => return Ok(()),
     };
     Err(Error::new(SqlState::CANT_CHANGE_RUNTIME_PARAM, format!("parameter \"{}\" {why}", definition.name)))
 }
@@ -18,7 +19,7 @@ pub(super) fn changeable(definition: &Definition) -> Result<(), Error> {
 pub(super) fn check(definition: &Definition, value: &str) -> Result<String, Error> {
     match definition.kind {
         // `Settings::check` looks at styles, the session at roles.
-        Kind::Fixed | Kind::Start | Kind::Text | Kind::Role | Kind::DateStyle => Ok(value.to_owned()),
+        Kind::Text | Kind::Role | Kind::DateStyle => Ok(value.to_owned()),
         Kind::Bool => boolean(value).map(|on| if on { "on" } else { "off" }.to_owned()).ok_or_else(|| {
             let message = format!("parameter \"{}\" requires a Boolean value", definition.name);
             Error::new(SqlState::INVALID_PARAMETER_VALUE, message)

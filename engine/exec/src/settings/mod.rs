@@ -1,7 +1,7 @@
 //! Settings of a session, as used by SET, SHOW, RESET, `set_config` and startup parameters.
 //!
 //! ```text
-//!   definition (static)   table.rs: name, default, kind (kinds.rs, value.rs: how a value is checked and printed)
+//!   definition (static)   table.rs, server.rs: name, default, kind (kinds.rs, value.rs: how a value is checked and printed)
 //!   startup value         what RESET goes back to
 //!   session value         SET; undone if the transaction that set it rolls back
 //!   local value           SET LOCAL; gone at the end of the transaction
@@ -16,13 +16,14 @@
 mod kinds;
 mod memory;
 mod privilege;
+mod server;
 pub mod table;
 mod value;
 
 use crate::eval::Severity;
 use kinds::{changeable, changed_date_style, check, date_style, interval_style, zone};
 use memory::{Kept, Memory};
-pub use privilege::{Setter, is_of_superusers, may_set, needs_rights};
+pub use privilege::{Setter, is_of_superusers, may_read, may_set, needs_rights};
 use quorate_planner::catalog::closest;
 use quorate_planner::optimizer;
 use quorate_planner::parser::IsolationLevel;
@@ -198,7 +199,7 @@ impl Settings {
         let default = self.defaults.get(&key);
         let source = match () {
             () if self.local.contains_key(&key) || self.values.contains_key(&key) => "session",
-            () if default.is_some() && definition.context() == "postmaster" => "command line",
+            () if default.is_some() && matches!(definition.context(), "postmaster" | "sighup") => "command line",
             () if default.is_some() && definition.context() != "internal" => "client",
             () => "default",
         };
@@ -441,8 +442,9 @@ const NEWER: &str = "createrole_self_grant debug_logical_replication_streaming d
     vacuum_max_eager_freeze_failure_rate vacuum_truncate";
 
 fn unrecognized(name: &str) -> Error {
-    if NEWER.split(' ').any(|newer| newer.eq_ignore_ascii_case(name)) {
-        return Error::unsupported(format!("the setting \"{name}\" is not supported"), "Leave it out.");
+    let is_listed = |(names, _): &(&str, &str)| names.split(' ').any(|known| known.eq_ignore_ascii_case(name));
+    if let Some((_, hint)) = server::REFUSED.into_iter().chain([(NEWER, "Leave it out.")]).find(is_listed) {
+        return Error::unsupported(format!("the setting \"{name}\" is not supported"), hint);
     }
     let error = Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized configuration parameter \"{name}\""));
     match closest(name, names()) {
@@ -515,13 +517,12 @@ mod tests {
     #[test]
     fn definitions_are_sorted_and_their_defaults_are_what_set_would_keep() {
         let lower: Vec<String> = names().map(str::to_ascii_lowercase).collect();
-        assert!(lower.is_sorted());
+        assert!(lower.is_sorted_by(|one, next| one < next));
         let settings = Settings::new();
-        for definition in DEFINITIONS {
+        for definition in DEFINITIONS.iter() {
             assert_eq!(settings.get(definition.name), Some(definition.default));
-            match definition.kind {
-                Kind::Fixed | Kind::Start | Kind::Transaction => {}
-                _ => assert_eq!(settings.check(definition.name, definition.default).unwrap().1, definition.default),
+            if definition.preset.is_none() && !matches!(definition.kind, Kind::Transaction) {
+                assert_eq!(settings.check(definition.name, definition.default).unwrap().1, definition.default);
             }
         }
     }

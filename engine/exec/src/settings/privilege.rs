@@ -6,25 +6,37 @@ use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The settings that only superusers change, as in PostgreSQL: they lift limits and rules, or decide what is recorded.
-const OF_SUPERUSERS: [&str; 27] = [
+const OF_SUPERUSERS: &[&str] = &[
+    "allow_in_place_tablespaces",
+    "allow_system_table_mods",
     "commit_delay",
     "compute_query_id",
     "createrole_needs_admin",
     "deadlock_timeout",
+    "ignore_checksum_failure",
     "lc_messages",
+    "lo_compat_privileges",
+    "log_connections",
+    "log_disconnections",
     "log_duration",
     "log_error_verbosity",
+    "log_executor_stats",
     "log_lock_waits",
+    "log_min_duration_sample",
     "log_min_duration_statement",
     "log_min_error_statement",
     "log_min_messages",
     "log_parameter_max_length",
+    "log_parser_stats",
+    "log_planner_stats",
+    "log_replication_commands",
     "log_statement",
     "log_statement_sample_rate",
     "log_statement_stats",
     "log_temp_files",
     "log_transaction_sample_rate",
     "max_stack_depth",
+    "session_preload_libraries",
     "session_replication_role",
     "temp_file_limit",
     "track_activities",
@@ -34,7 +46,34 @@ const OF_SUPERUSERS: [&str; 27] = [
     "track_wal_io_timing",
     "update_process_title",
     "wal_compression",
+    "zero_damaged_pages",
 ];
+
+/// The settings that only members of `pg_read_all_settings` read, as in PostgreSQL.
+const SECRET: &[&str] = &[
+    "config_file",
+    "data_directory",
+    "external_pid_file",
+    "hba_file",
+    "ident_file",
+    "krb_server_keyfile",
+    "primary_conninfo",
+    "session_preload_libraries",
+    "shared_preload_libraries",
+    "ssl_max_protocol_version",
+    "ssl_min_protocol_version",
+    "unix_socket_directories",
+];
+const READ_ALL_SETTINGS: RoleId = RoleId(3_374);
+
+/// 42501 if the setting is hidden from the role.
+pub fn may_read(actor: &Actor, name: &str) -> Result<()> {
+    if !SECRET.iter().any(|known| known.eq_ignore_ascii_case(name)) || actor.holds(READ_ALL_SETTINGS) {
+        return Ok(());
+    }
+    let message = format!("must be superuser or have privileges of pg_read_all_settings to examine \"{name}\"");
+    Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
+}
 
 /// Whether only superusers change a setting.
 pub fn is_of_superusers(name: &str) -> bool {

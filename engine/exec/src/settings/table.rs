@@ -1,19 +1,17 @@
 //! The settings that exist.
 //!
-//! Settings that only describe this server are fixed. Settings whose other values would change PostgreSQL's behaviour,
+//! Settings that only describe this server are in `server.rs`. Settings whose other values would change PostgreSQL's behaviour,
 //! but are not implemented here, accept only the values that are true here (`Definition::only`). The many that tune
 //! PostgreSQL's planner, memory and logs (`on`, `off`, `int`, `size`, `real`, `word`) are checked and stored, so that
 //! clients may set them, but have no effect.
 
 use super::value::{Unit, general};
+use quorate_sort::IndirectSort;
+use std::sync::LazyLock;
 
 /// How a setting's values are checked and printed.
 #[derive(Clone, Copy, Debug)]
 pub enum Kind {
-    /// Cannot be changed.
-    Fixed,
-    /// Cannot be changed while the server runs.
-    Start,
     /// Any text.
     Text,
     /// on or off
@@ -44,8 +42,16 @@ pub enum Kind {
     Role,
 }
 
+/// When PostgreSQL takes the value of a setting that no session can change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Preset {
+    Build,
+    Start,
+    Reload,
+}
+
 /// A setting.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct Definition {
     /// The name, in the case in which PostgreSQL prints it.
     pub name: &'static str,
@@ -55,6 +61,8 @@ pub struct Definition {
     pub kind: Kind,
     /// If not empty, the only values accepted here, although PostgreSQL takes others.
     pub supported: &'static [&'static str],
+    /// Set if the setting describes the server.
+    pub preset: Option<Preset>,
     /// Whether changes are reported to clients.
     pub reported: bool,
     /// A one-line description.
@@ -63,14 +71,21 @@ pub struct Definition {
 
 impl Definition {
     /// Only these values are supported.
-    const fn only(self, supported: &'static [&'static str]) -> Definition {
+    pub(super) const fn only(self, supported: &'static [&'static str]) -> Definition {
         Definition { supported, ..self }
+    }
+
+    /// Sessions cannot change it.
+    pub(super) const fn set_at(self, preset: Preset) -> Definition {
+        Definition { preset: Some(preset), ..self }
     }
 
     /// `vartype` of `pg_settings`.
     pub fn value_type(&self) -> &'static str {
         match self.kind {
             Kind::Bool => "bool",
+            Kind::Transaction if self.name == "transaction_isolation" => "enum",
+            Kind::Transaction => "bool",
             Kind::Integer(..) | Kind::Size(..) | Kind::Duration => "integer",
             Kind::Real(..) => "real",
             Kind::Choice(_) | Kind::Isolation => "enum",
@@ -80,11 +95,12 @@ impl Definition {
 
     /// `context` of `pg_settings`: when it can be changed.
     pub fn context(&self) -> &'static str {
-        match self.kind {
-            Kind::Fixed => "internal",
-            Kind::Start => "postmaster",
-            _ if super::is_of_superusers(self.name) => "superuser",
-            _ => "user",
+        match self.preset {
+            Some(Preset::Build) => "internal",
+            Some(Preset::Start) => "postmaster",
+            Some(Preset::Reload) => "sighup",
+            None if super::is_of_superusers(self.name) => "superuser",
+            None => "user",
         }
     }
 
@@ -117,27 +133,32 @@ impl Definition {
     }
 }
 
-const fn define(name: &'static str, default: &'static str, kind: Kind, about: &'static str) -> Definition {
-    Definition { name, default, kind, supported: &[], reported: false, about }
+pub(super) const fn define(name: &'static str, default: &'static str, kind: Kind, about: &'static str) -> Definition {
+    Definition { name, default, kind, supported: &[], preset: None, reported: false, about }
 }
 
-const fn report(name: &'static str, default: &'static str, kind: Kind, about: &'static str) -> Definition {
+pub(super) const fn report(name: &'static str, default: &'static str, kind: Kind, about: &'static str) -> Definition {
     Definition { reported: true, ..define(name, default, kind, about) }
 }
 
-const fn on(name: &'static str, about: &'static str) -> Definition {
+pub(super) const fn on(name: &'static str, about: &'static str) -> Definition {
     define(name, "on", Kind::Bool, about)
 }
 
-const fn off(name: &'static str, about: &'static str) -> Definition {
+pub(super) const fn off(name: &'static str, about: &'static str) -> Definition {
     define(name, "off", Kind::Bool, about)
 }
 
-const fn int(name: &'static str, default: &'static str, bounds: (i64, i64), about: &'static str) -> Definition {
+pub(super) const fn int(
+    name: &'static str,
+    default: &'static str,
+    bounds: (i64, i64),
+    about: &'static str,
+) -> Definition {
     define(name, default, Kind::Integer(bounds.0, bounds.1), about)
 }
 
-const fn size(
+pub(super) const fn size(
     name: &'static str,
     default: &'static str,
     bounds: (i64, i64),
@@ -147,11 +168,16 @@ const fn size(
     define(name, default, Kind::Size(bounds.0, bounds.1, unit), about)
 }
 
-const fn real(name: &'static str, default: &'static str, bounds: (f64, f64), about: &'static str) -> Definition {
+pub(super) const fn real(
+    name: &'static str,
+    default: &'static str,
+    bounds: (f64, f64),
+    about: &'static str,
+) -> Definition {
     define(name, default, Kind::Real(bounds.0, bounds.1, Unit::None), about)
 }
 
-const fn word(
+pub(super) const fn word(
     name: &'static str,
     default: &'static str,
     words: &'static [&'static str],
@@ -167,7 +193,7 @@ pub const SERVER_VERSION: &str = "15.13";
 pub(super) const ISOLATION_LEVELS: &[&str] = &["serializable", "repeatable read", "read committed", "read uncommitted"];
 
 /// The largest number of most settings.
-const MAX: i64 = i32::MAX as i64;
+pub(super) const MAX: i64 = i32::MAX as i64;
 
 const LOG_LEVELS: &[&str] =
     &["debug5", "debug4", "debug3", "debug2", "debug1", "info", "notice", "warning", "error", "log", "fatal", "panic"];
@@ -175,10 +201,15 @@ const LOG_LEVELS: &[&str] =
 const ALWAYS_ITERATIVE: &str = "Has no effect: a vector search always goes on until it has its rows.";
 
 /// All settings, by name in lower case.
-pub const DEFINITIONS: &[Definition] = &[
+pub static DEFINITIONS: LazyLock<Vec<Definition>> = LazyLock::new(|| {
+    let mut all = [OF_SESSIONS, super::server::FACTS, super::server::ABSENT].concat();
+    all.indirect_sort_by_key(|definition| definition.name.to_ascii_lowercase());
+    all
+});
+
+const OF_SESSIONS: &[Definition] = &[
     define("admission_timeout", "0", Kind::Duration, "Sets how long an overloaded node may delay a new transaction."),
     report("application_name", "", Kind::Text, "Sets the application name to be reported in statistics and logs."),
-    define("archive_mode", "off", Kind::Start, "Allows archiving of WAL files using archive_command."),
     define("array_nulls", "on", Kind::Bool, "Enable input of NULL elements in arrays.").only(&["on"]),
     size("backend_flush_after", "0", (0, 256), Unit::Blocks, "Number of pages after which writes are flushed."),
     define(
@@ -188,7 +219,6 @@ pub const DEFINITIONS: &[Definition] = &[
         "Whether \\' is allowed in literals.",
     )
     .only(&["safe_encoding"]),
-    define("block_size", "8192", Kind::Fixed, "Shows the size of a disk block."),
     define("bytea_output", "hex", Kind::Choice(&["escape", "hex"]), "Sets the output format for bytea."),
     define("check_function_bodies", "on", Kind::Bool, "Checks routine bodies during creation."),
     size(
@@ -205,7 +235,6 @@ pub const DEFINITIONS: &[Definition] = &[
         Kind::Choice(&["debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice", "warning", "error"]),
         "Sets the message levels that are sent to the client.",
     ),
-    define("cluster_version", "1", Kind::Fixed, "Shows the version that all nodes of the cluster understand."),
     int(
         "column_batch_rows",
         "1024",
@@ -227,13 +256,6 @@ pub const DEFINITIONS: &[Definition] = &[
     real("cpu_tuple_cost", "0.01", (0.0, f64::MAX), "Sets the cost of processing a row."),
     define("createrole_needs_admin", "off", Kind::Bool, "Limits CREATEROLE to the roles with the admin option."),
     real("cursor_tuple_fraction", "0.1", (0.0, 1.0), "Sets the fraction of a cursor that is expected to be read."),
-    define("data_checksums", "on", Kind::Fixed, "Shows whether data checksums are turned on for this cluster."),
-    define(
-        "data_directory_mode",
-        "0700",
-        Kind::Fixed,
-        "Shows the mode for files that clients make of this server's data.",
-    ),
     report("DateStyle", "ISO, MDY", Kind::DateStyle, "Sets the display format for date and time values."),
     size("deadlock_timeout", "1s", (1, MAX), Unit::Milliseconds, "Sets the wait before a check for deadlocks."),
     int("default_statistics_target", "100", (1, 10_000), "Sets the default statistics target."),
@@ -324,15 +346,12 @@ pub const DEFINITIONS: &[Definition] = &[
         Kind::Duration,
         "Sets the longest time between queries, when not in a transaction.",
     ),
-    report("in_hot_standby", "off", Kind::Fixed, "Shows whether hot standby is currently active."),
-    report("integer_datetimes", "on", Kind::Fixed, "Shows whether datetimes are integer based."),
     report(
         "IntervalStyle",
         "postgres",
         Kind::Choice(&["postgres", "postgres_verbose", "sql_standard", "iso_8601"]),
         "Sets the display format for interval values.",
     ),
-    report("is_superuser", "on", Kind::Fixed, "Shows whether the current user is a superuser."),
     word("ivfflat.iterative_scan", "off", &["off", "relaxed_order"], ALWAYS_ITERATIVE),
     int("ivfflat.max_probes", "32768", (1, 32_768), ALWAYS_ITERATIVE),
     define(
@@ -348,8 +367,6 @@ pub const DEFINITIONS: &[Definition] = &[
     real("jit_optimize_above_cost", "500000", (-1.0, f64::MAX), "Optimize the code of queries that cost more."),
     on("jit_tuple_deforming", "Allow JIT compilation of tuple deforming."),
     int("join_collapse_limit", "8", (1, MAX), "Sets the size beyond which joins are not reordered."),
-    define("lc_collate", "C.UTF-8", Kind::Fixed, "Shows the collation order locale."),
-    define("lc_ctype", "C.UTF-8", Kind::Fixed, "Shows the character classification and case conversion locale."),
     define("lc_messages", "C.UTF-8", Kind::Choice(&["C.UTF-8", "C", "en_US.UTF-8"]), "Language of messages."),
     define("lc_monetary", "C.UTF-8", Kind::Choice(&["C.UTF-8", "C"]), "Locale of monetary amounts."),
     define("lc_numeric", "C.UTF-8", Kind::Choice(&["C.UTF-8", "C"]), "Locale of numbers."),
@@ -378,18 +395,11 @@ pub const DEFINITIONS: &[Definition] = &[
     size("logical_decoding_work_mem", "64MB", (64, MAX), Unit::Kilobytes, "Sets the memory of logical decoding."),
     int("maintenance_io_concurrency", "10", (0, 1000), "A variant of effective_io_concurrency for maintenance."),
     size("maintenance_work_mem", "64MB", (1024, MAX), Unit::Kilobytes, "Sets the memory of maintenance operations."),
-    define("max_connections", "1000", Kind::Start, "Sets the maximum number of concurrent connections."),
-    define("max_function_args", "100", Kind::Fixed, "Shows the maximum number of function arguments."),
-    define("max_identifier_length", "63", Kind::Fixed, "Shows the maximum identifier length."),
-    define("max_index_keys", "32", Kind::Fixed, "Shows the maximum number of index keys."),
     int("max_parallel_maintenance_workers", "2", (0, 1024), "Sets the parallel processes of a maintenance operation."),
     int("max_parallel_workers", "8", (0, 1024), "Sets the maximum number of active parallel workers."),
     int("max_parallel_workers_per_gather", "2", (0, 1024), "Sets the parallel processes of an executor node."),
-    define("max_prepared_transactions", "262143", Kind::Start, "Sets the maximum number of prepared transactions."),
-    define("max_replication_slots", "256", Kind::Start, "Sets the maximum number of replication slots."),
     size("max_stack_depth", "2MB", (100, MAX), Unit::Kilobytes, "Sets the maximum stack depth, in kilobytes."),
     define("max_staleness", "0", Kind::Duration, "Sets how old the data of a read-only transaction may be."),
-    define("max_wal_senders", "256", Kind::Start, "Sets the maximum number of streams of replication slots."),
     size(
         "min_parallel_index_scan_size",
         "512kB",
@@ -448,9 +458,6 @@ pub const DEFINITIONS: &[Definition] = &[
     ),
     define("search_path", "\"$user\", public", Kind::Text, "Sets the schema search order for unqualified names."),
     real("seq_page_cost", "1", (0.0, f64::MAX), "Sets the cost of a sequentially fetched page."),
-    report("server_encoding", "UTF8", Kind::Fixed, "Shows the server (database) character set encoding."),
-    report("server_version", SERVER_VERSION, Kind::Fixed, "Shows the server version."),
-    define("server_version_num", "150013", Kind::Fixed, "Shows the server version as an integer."),
     report("session_authorization", "root", Kind::Role, "Sets the session user name."),
     define(
         "session_replication_role",
@@ -458,17 +465,10 @@ pub const DEFINITIONS: &[Definition] = &[
         Kind::Choice(&["origin", "replica", "local"]),
         "Suspends foreign keys if it is replica.",
     ),
-    define("ssl", "off", Kind::Start, "Enables SSL connections."),
     report("standard_conforming_strings", "on", Kind::Bool, "Causes '...' strings to treat backslashes literally.")
         .only(&["on"]),
     define("statement_timeout", "0", Kind::Duration, "Sets the maximum allowed duration of any statement."),
     word("stats_fetch_consistency", "cache", &["none", "cache", "snapshot"], "Sets the consistency of statistics."),
-    define(
-        "superuser_reserved_connections",
-        "3",
-        Kind::Start,
-        "Sets the number of connection slots reserved for superusers.",
-    ),
     on("synchronize_seqscans", "Enable synchronized sequential scans."),
     word(
         "synchronous_commit",
@@ -477,8 +477,8 @@ pub const DEFINITIONS: &[Definition] = &[
         "Every commit waits for a quorum.",
     ),
     int("tcp_keepalives_count", "9", (0, MAX), "Maximum number of TCP keepalive retransmits."),
-    int("tcp_keepalives_idle", "60", (0, MAX), "Time between issuing TCP keepalives."),
-    int("tcp_keepalives_interval", "10", (0, MAX), "Time between TCP keepalive retransmits."),
+    size("tcp_keepalives_idle", "1min", (0, MAX), Unit::Seconds, "Time between issuing TCP keepalives."),
+    size("tcp_keepalives_interval", "10s", (0, MAX), Unit::Seconds, "Time between TCP keepalive retransmits."),
     size("tcp_user_timeout", "0", (0, MAX), Unit::Milliseconds, "TCP user timeout."),
     size("temp_buffers", "8MB", (100, 1_073_741_823), Unit::Blocks, "Sets the temporary buffers of each session."),
     size("temp_file_limit", "-1", (-1, MAX), Unit::Kilobytes, "Limits the size of all temporary files of a process."),
@@ -518,9 +518,7 @@ pub const DEFINITIONS: &[Definition] = &[
     int("vacuum_multixact_failsafe_age", "1600000000", (0, 2_100_000_000), "Multixact age at which VACUUM hurries."),
     int("vacuum_multixact_freeze_min_age", "5000000", (0, 1_000_000_000), "Least multixact age that VACUUM freezes."),
     int("vacuum_multixact_freeze_table_age", "150000000", (0, 2_000_000_000), "Multixact age of full scans."),
-    define("wal_block_size", "8192", Kind::Fixed, "Shows the block size in the write ahead log."),
     word("wal_compression", "off", &["pglz", "lz4", "zstd", "on", "off"], "Compresses full-page writes."),
-    define("wal_level", "logical", Kind::Start, "Shows that changes can be read by logical replication."),
     define("wal_sender_timeout", "1min", Kind::Duration, "Sets how long a stream of changes waits for its consumer."),
     size("work_mem", "4MB", (64, MAX), Unit::Kilobytes, "Sets the maximum memory of a query's workspace."),
     word("xmlbinary", "base64", &["base64", "hex"], "Sets how binary values are encoded in XML."),

@@ -37,7 +37,9 @@ pub enum Unit {
     Kilobytes,
     /// Blocks of 8 kB.
     Blocks,
+    Megabytes,
     Milliseconds,
+    Seconds,
 }
 
 /// Names of units of memory, in bytes.
@@ -54,7 +56,9 @@ impl Unit {
             Unit::Bytes => "B",
             Unit::Kilobytes => "kB",
             Unit::Blocks => "8kB",
+            Unit::Megabytes => "MB",
             Unit::Milliseconds => "ms",
+            Unit::Seconds => "s",
         }
     }
 
@@ -65,7 +69,9 @@ impl Unit {
             Unit::Bytes => (MEMORY, 1.0),
             Unit::Kilobytes => (MEMORY, 1024.0),
             Unit::Blocks => (MEMORY, 8192.0),
+            Unit::Megabytes => (MEMORY, 1_048_576.0),
             Unit::Milliseconds => (TIME, 1e3),
+            Unit::Seconds => (TIME, 1e6),
         }
     }
 

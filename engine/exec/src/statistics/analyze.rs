@@ -5,6 +5,7 @@
 
 use super::{Analysis, sample, summary};
 use crate::eval::{Context, Facts, Notice};
+use crate::monitor::{Command, Phase};
 use quorate_planner::catalog::Table;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_types::error::{Result, SqlState};
@@ -29,10 +30,12 @@ pub(crate) async fn analyze(context: &mut Context<'_>, named: &[Arc<Table>]) -> 
     }
     let own = &facts.state.statistics;
     for table in tables.into_values() {
+        let tracker = facts.state.activity.track(Command::Analyze, table.id.0);
         let seen = own.node.written(table.id);
         let leaves = facts.catalog.leaves_of(&table);
         let sample = sample::of(context.txn, facts.cluster.as_ref(), &table, &leaves, own.node.sample_bytes()).await?;
         facts.job.read(sample.read.0 as usize);
+        tracker.update(|progress| progress.phase = Phase::Finishing);
         let statistics = summary::of(&table, sample).await?;
         if context.txn.has_writes() {
             own.keep_private(table.id, statistics, facts.process_id);

@@ -99,6 +99,7 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         Some(table) if rows.wants("relreplident") => view.replica_identity(table).letter(),
         _ => 'd',
     };
+    let has_rows = matches!(kind, 'r' | 'm');
     let options = if rows.wants("reloptions") { options(view, class.id) } else { Value::Null };
     rows.push([
         ("oid", oid(class.id)),
@@ -131,8 +132,8 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         ("relispartition", Value::Bool(partition::parent(view, class.id).is_some())),
         ("relpartbound", bound.map_or(Value::Null, text)),
         ("relrewrite", oid(0)),
-        ("relfrozenxid", oid(0)),
-        ("relminmxid", oid(0)),
+        ("relfrozenxid", if has_rows { rows.frozen_id() } else { oid(0) }),
+        ("relminmxid", oid(if has_rows { super::FIRST_MULTIXACT } else { 0 })),
         ("relacl", access),
     ]);
 }

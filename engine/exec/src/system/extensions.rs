@@ -44,6 +44,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     match rows.name() {
         "pg_extension" => extensions(rows),
         "pg_available_extensions" => available(rows),
+        "pg_available_extension_versions" => versions(rows),
         "pg_description" => comments(rows),
         "pg_depend" => members(rows),
         "pg_type" => base_types(rows),
@@ -106,6 +107,23 @@ fn available(rows: &mut Rows<'_>) {
             ("name", text(known.name)),
             ("default_version", text(known.version)),
             ("installed_version", installed.iter().any(|it| it.name == known.name).then_some(known.version).into()),
+            ("comment", text(known.comment)),
+        ]);
+    }
+}
+
+/// Each extension has one version, which any role with CREATE on the database may install.
+fn versions(rows: &mut Rows<'_>) {
+    let installed = installed(rows);
+    for known in &AVAILABLE {
+        rows.push([
+            ("name", text(known.name)),
+            ("version", text(known.version)),
+            ("installed", installed.iter().any(|it| it.name == known.name).into()),
+            ("superuser", false.into()),
+            ("trusted", true.into()),
+            ("relocatable", false.into()),
+            ("schema", (known.name == "plpgsql").then_some(system::PG_CATALOG).into()),
             ("comment", text(known.comment)),
         ]);
     }

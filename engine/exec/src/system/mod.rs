@@ -74,13 +74,15 @@ pub struct Rows<'a> {
     guesses: Vec<usize>,
     /// States of sequences, where the query wants them.
     sequences: BTreeMap<SequenceId, SequenceState>,
+    /// The ID at which the query reads, for [`Rows::frozen_id`].
+    read_id: u64,
     rows: Vec<Row>,
 }
 
 /// The wanted columns of the rows of a system table. Rows that no key asks for may be missing.
 pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
     statistics::load(asked, context).await?;
-    if let Some(rows) = monitor::rows(asked, context.env).await {
+    if let Some(rows) = monitor::rows(asked, context).await? {
         return Ok(rows);
     }
     if subscriptions::has(asked) {
@@ -100,11 +102,25 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
         Box::pin(cluster::rows(table.name, context.env)).await?
     } else if table.name == "pg_replication_slots" {
         Box::pin(crate::history::slot_rows(context)).await?
+    } else if table.name == "pg_stat_replication_slots" {
+        // The traffic of a slot is not counted.
+        let slots = Box::pin(crate::history::slot_rows(context)).await?;
+        let named = |slot: Row| {
+            slot.into_iter().take(1).chain(std::iter::repeat(Value::Null)).take(table.columns.len()).collect()
+        };
+        slots.into_iter().map(named).collect()
+    } else if table.name == "pg_stat_progress_basebackup" {
+        let jobs = Box::pin(crate::backup::records::jobs(context.client)).await?;
+        let mut rows = Rows::new(asked, context.env, BTreeMap::new());
+        for (job, pulse) in jobs.iter().filter(|(job, _)| matches!(job.work, crate::backup::records::Work::Backup(_))) {
+            monitor::progress::backup(&mut rows, &job.user, pulse.session, pulse.stage.as_ref().map(|it| (it.0, it.1)));
+        }
+        return Ok(rows.rows);
     } else if table.name == "pg_prepared_xacts" {
         cluster::prepared_rows(facts.cluster.as_ref()).await?
     } else {
         let sequences = sequence_states(asked, context).await?;
-        let mut rows = Rows::new(asked, context.env, sequences);
+        let mut rows = Rows { read_id: context.txn.read_id().0, ..Rows::new(asked, context.env, sequences) };
         rows.fill();
         return Ok(rows.rows);
     };
@@ -129,7 +145,7 @@ impl<'a> Rows<'a> {
     fn new(asked: &'a Asked<'a>, env: &'a Env, sequences: BTreeMap<SequenceId, SequenceState>) -> Rows<'a> {
         let place = |column| asked.columns.iter().position(|wanted| *wanted == column);
         let places = (0..asked.table.columns.len()).map(place).collect();
-        Rows { asked, env, places, guesses: Vec::new(), sequences, rows: Vec::new() }
+        Rows { asked, env, places, guesses: Vec::new(), sequences, read_id: 0, rows: Vec::new() }
     }
 
     fn fill(&mut self) {
@@ -185,6 +201,11 @@ impl<'a> Rows<'a> {
                 None => self.push_whole(row),
             }
         }
+    }
+
+    /// `datfrozenxid` and `relfrozenxid`. Rows never need freezing, so this is the present, and its age is 0.
+    fn frozen_id(&self) -> Value {
+        oid((self.read_id as u32).max(3))
     }
 
     /// Name of the table.
@@ -287,3 +308,5 @@ pub fn yes_no(yes: bool) -> Value {
 pub const OWNER: u32 = POSTGRES_ROLE.0;
 /// The access method of tables, as in PostgreSQL.
 pub const HEAP_AM: u32 = 2;
+/// The ID that the first multixact would get. None is ever made.
+const FIRST_MULTIXACT: u32 = 1;

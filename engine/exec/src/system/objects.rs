@@ -1,9 +1,9 @@
 //! Schemas, databases, settings and the like as `pg_catalog` shows them.
 
-use super::{OWNER, Rows, letter, oid, rights, text};
+use super::{FIRST_MULTIXACT, OWNER, Rows, letter, oid, rights, text};
 use crate::eval::Env;
 use crate::function::description;
-use crate::settings::plain;
+use crate::settings::{may_read, plain};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{SchemaId, system};
 use quorate_types::{Array, Type, Value};
@@ -80,8 +80,8 @@ fn databases(rows: &mut Rows<'_>) {
             ("datistemplate", Value::Bool(database.is_template)),
             ("datallowconn", Value::Bool(true)),
             ("datconnlimit", Value::Int4(-1)),
-            ("datfrozenxid", oid(0)),
-            ("datminmxid", oid(0)),
+            ("datfrozenxid", rows.frozen_id()),
+            ("datminmxid", oid(FIRST_MULTIXACT)),
             ("dattablespace", oid(1663)),
             ("datcollate", text(locale.names()[0])),
             ("datctype", text(locale.names()[1])),
@@ -91,7 +91,7 @@ fn databases(rows: &mut Rows<'_>) {
 }
 
 fn settings(rows: &mut Rows<'_>, env: &Env) {
-    for (definition, value) in env.settings.all() {
+    for (definition, value) in env.settings.all().filter(|(it, _)| may_read(&env.facts.actor, it.name).is_ok()) {
         let value = env.transaction_setting(definition.name).unwrap_or(value);
         let (reset, source) = env.settings.origin(definition);
         let optional = |value: Option<String>| value.map_or(Value::Null, text);
@@ -111,7 +111,10 @@ fn settings(rows: &mut Rows<'_>, env: &Env) {
             ("enumvals", words.unwrap_or(Value::Null)),
             ("boot_val", text(plain(definition, definition.default))),
             ("reset_val", text(plain(definition, reset))),
-            ("category", text("Client Connection Defaults")),
+            (
+                "category",
+                text(if definition.preset.is_some() { "Preset Options" } else { "Client Connection Defaults" }),
+            ),
             ("pending_restart", Value::Bool(false)),
         ]);
     }

@@ -1,4 +1,4 @@
-//! pg_subscription, pg_subscription_rel, pg_stat_subscription, quorate.subscriptions and quorate.subscription_tables.
+//! The views of subscriptions and their replication origins in `pg_catalog`, quorate.subscriptions and quorate.subscription_tables.
 //!
 //! Invariant: no row shows a password. Only superusers see connection strings, and errors that may quote rows.
 
@@ -29,6 +29,8 @@ fn filler(asked: &Asked<'_>) -> Option<Fill> {
         (system::PG_CATALOG_ID, "pg_subscription") => definition,
         (system::PG_CATALOG_ID, "pg_subscription_rel") => relations,
         (system::PG_CATALOG_ID, "pg_stat_subscription") => worker,
+        (system::PG_CATALOG_ID, "pg_stat_subscription_stats") => error_counters,
+        (system::PG_CATALOG_ID, "pg_replication_origin" | "pg_replication_origin_status") => origin,
         (system::QUORATE_ID, "subscriptions") => progress,
         (system::QUORATE_ID, "subscription_tables") => tables,
         _ => return None,
@@ -47,10 +49,11 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
     let now = pg_to_wall(context.env.types.now);
     for status in Status::all(context.txn, now).await? {
         // The position changes all the time, so a transaction that has read it could hardly commit a write.
-        let applied = match asked.wants("applied_lsn") || asked.wants("source_lsn") || asked.wants("latest_end_lsn") {
-            true => status.subscription.position(context.txn).await?.applied,
-            false => 0,
-        };
+        let applied =
+            match ["applied_lsn", "source_lsn", "latest_end_lsn", "remote_lsn"].iter().any(|it| asked.wants(it)) {
+                true => status.subscription.position(context.txn).await?.applied,
+                false => 0,
+            };
         let mut members = status.subscription.members(context.txn).await?;
         members.retain(|member| catalog.table(member.table).is_some());
         all.push(Known { status, applied, members });
@@ -114,6 +117,23 @@ fn worker(rows: &mut Rows<'_>, known: &Known) {
         ("latest_end_time", time(sent)),
     ];
     rows.push_all(&[named.as_slice(), &working].concat());
+}
+
+/// Errors are not counted; `quorate.subscriptions` has the last one.
+fn error_counters(rows: &mut Rows<'_>, known: &Known) {
+    let subscription = &known.status.subscription;
+    rows.push([("subid", oid(subscription.id)), ("subname", text(&subscription.name))]);
+}
+
+/// The record of how far a subscription has applied its source, under the name that PostgreSQL gives it.
+fn origin(rows: &mut Rows<'_>, known: &Known) {
+    let id = known.status.subscription.id;
+    let name = text(format!("pg_{id}"));
+    if rows.name() == "pg_replication_origin" {
+        rows.push([("roident", oid(id)), ("roname", name)]);
+    } else {
+        rows.push([("local_id", oid(id)), ("external_id", name), ("remote_lsn", lsn::value(known.applied))]);
+    }
 }
 
 fn progress(rows: &mut Rows<'_>, known: &Known) {

@@ -16,6 +16,8 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
         "pg_tables" => tables(rows),
         "pg_indexes" => indexes(rows),
         "pg_statio_user_tables" | "pg_statio_all_tables" => table_counters(rows),
+        "pg_statio_user_indexes" | "pg_statio_all_indexes" => index_counters(rows),
+        "pg_statio_user_sequences" | "pg_statio_all_sequences" => sequence_counters(rows),
         _ => return false,
     }
     true
@@ -47,7 +49,8 @@ fn sequence(rows: &mut Rows<'_>, sequence: &Sequence) {
 }
 
 fn last_value(rows: &Rows<'_>, id: SequenceId) -> Value {
-    let state = rows.sequences.get(&id).filter(|state| state.called);
+    let state =
+        rows.sequences.get(&id).filter(|state| state.called && crate::sequence::may_see_value(&rows.env.facts, id));
     state.map_or(Value::Null, |state| Value::Int8(state.last))
 }
 
@@ -118,5 +121,26 @@ fn table_counters(rows: &mut Rows<'_>) {
             ("schemaname", text(schema_name(rows.env, table.schema))),
             ("relname", text(&table.name)),
         ]);
+    }
+}
+
+fn index_counters(rows: &mut Rows<'_>) {
+    for table in rows.asked.relations(rows.env).tables {
+        for index in named_indexes(&table) {
+            rows.push([
+                ("relid", oid(table.id.0)),
+                ("indexrelid", oid(index.id.0)),
+                ("schemaname", text(schema_name(rows.env, table.schema))),
+                ("relname", text(&table.name)),
+                ("indexrelname", text(&index.name)),
+            ]);
+        }
+    }
+}
+
+fn sequence_counters(rows: &mut Rows<'_>) {
+    for sequence in rows.asked.relations(rows.env).sequences {
+        let schema = text(schema_name(rows.env, sequence.schema));
+        rows.push([("relid", oid(sequence.id.0)), ("schemaname", schema), ("relname", text(&sequence.name))]);
     }
 }

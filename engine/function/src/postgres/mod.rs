@@ -6,20 +6,37 @@
 //!   keywords.txt          in version 15: SELECT word || ':' || catcode::text || CASE WHEN barelabel THEN '' ELSE '!' END
 //!                         FROM pg_get_keywords()
 //! ```
+//! `signatures.sql` writes `signatures.txt`, for `refused.rs`.
 
-use crate::Volatility::Stable;
+pub(crate) mod refused;
+
+use crate::Volatility::{Stable, Volatile};
 use crate::{Builtin, builtin};
 use quorate_types::budget::ListBuilder;
 use quorate_types::{Type, Value};
 
-pub(crate) static BUILTINS: &[Builtin] = &[builtin(
-    "pg_get_keywords() -> setof (word text, catcode \"char\", barelabel bool, catdesc text, baredesc text)",
-    Stable,
-    |_| {
-        let entries = include_str!("keywords.txt").split_ascii_whitespace().filter_map(|entry| entry.split_once(':'));
-        Ok(ListBuilder::collect(entries.map(|(word, code)| Ok(keyword(word, code))))?.finish(Type::Record))
-    },
-)];
+pub(crate) static BUILTINS: &[Builtin] = &[
+    builtin(
+        "pg_get_keywords() -> setof (word text, catcode \"char\", barelabel bool, catdesc text, baredesc text)",
+        Stable,
+        |_| {
+            let entries =
+                include_str!("keywords.txt").split_ascii_whitespace().filter_map(|entry| entry.split_once(':'));
+            Ok(ListBuilder::collect(entries.map(|(word, code)| Ok(keyword(word, code))))?.finish(Type::Record))
+        },
+    ),
+    // The log goes to the standard error stream, and nothing is ever replayed from a primary.
+    builtin("pg_current_logfile(text?) -> text", Volatile, |_| Ok(Value::Null)).takes_nulls(),
+    builtin("pg_last_xact_replay_timestamp() -> timestamptz", Volatile, |_| Ok(Value::Null)),
+    builtin("pg_jit_available() -> bool", Volatile, |_| Ok(false.into())),
+    // Counters are current at each read, so there is no snapshot to clear and nothing to flush.
+    builtin("pg_stat_clear_snapshot() -> void; pg_stat_force_next_flush() -> void", Volatile, |_| Ok("".into()))
+        .takes_nulls(),
+    // No multixact is ever made, so the next one is always the first.
+    builtin("mxid_age(xid) -> int4", Stable, |c| {
+        Ok(Value::Int4(if c.int(0) == 0 { i32::MAX } else { 1_i32.wrapping_sub(c.int(0) as i32) }))
+    }),
+];
 
 fn keyword(word: &str, code: &str) -> Value {
     let (category, is_bare) = (code.trim_end_matches('!'), !code.ends_with('!'));

@@ -229,6 +229,9 @@ impl Binder<'_> {
             return Ok(found);
         }
         let (schema, bare) = self.qualified(name)?;
+        if let Some(refusal) = crate::catalog::system::refusal(schema.as_deref(), &bare) {
+            return Err(self.at(refusal, name_span(name)));
+        }
         let shown = name_parts(name)?.join(".");
         let error = Error::new(SqlState::UNDEFINED_TABLE, format!("relation \"{shown}\" does not exist"));
         let error = match self.context.catalog.closest_relation(self.context.path, &bare) {

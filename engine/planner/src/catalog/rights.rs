@@ -333,10 +333,19 @@ impl AclItem {
 
 /// System tables that PUBLIC may not read: passwords, and the activity of other sessions.
 fn is_secret(table: &VirtualTable) -> bool {
-    const OF_POSTGRESQL: [&str; 3] = ["pg_authid", "pg_shadow", "pg_user_mapping"];
+    const OF_POSTGRESQL: [&str; 8] = [
+        "pg_authid",
+        "pg_file_settings",
+        "pg_ident_file_mappings",
+        "pg_largeobject",
+        "pg_replication_origin_status",
+        "pg_shadow",
+        "pg_statistic_ext_data",
+        "pg_user_mapping",
+    ];
     match table.schema {
         system::QUORATE_ID => !matches!(table.name, "nodes" | "commits" | "jobs"),
         system::PG_CATALOG_ID => OF_POSTGRESQL.contains(&table.name),
-        _ => false,
+        _ => table.name.starts_with("_pg_") || table.name == "transforms",
     }
 }

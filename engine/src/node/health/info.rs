@@ -41,6 +41,22 @@ impl ClusterInfo for Inner {
         self.id.0
     }
 
+    fn presets(&self) -> Vec<(&'static str, String)> {
+        let directory = self.running.client.scratch().and_then(|scratch| {
+            let scratch = std::path::absolute(scratch.directory()).ok()?;
+            Some(scratch.parent()?.display().to_string())
+        });
+        let mut presets = Vec::from_iter(self.cluster_name.clone().map(|name| ("cluster_name", name)));
+        match directory {
+            Some(directory) => {
+                let cache = quorate_exec::settings::Unit::Blocks.show((self.budget.cache / 8_192) as f64);
+                presets.extend([("data_directory", directory), ("shared_buffers", cache)]);
+            }
+            None => presets.push(("fsync", "off".to_owned())),
+        }
+        presets
+    }
+
     async fn nodes(&self) -> Result<Vec<NodeStatus>> {
         let mut records: Vec<_> = membership::members(self.read_roster().await?.admitted).collect();
         if records.is_empty() {

@@ -48,6 +48,7 @@ impl Inner {
         let feature = match question {
             Question::Memory => Feature::MemoryUse,
             Question::Work => Feature::LoadReports,
+            Question::Progress => Feature::Progress,
             Question::Slots => Feature::Replication,
             _ => Feature::Monitoring,
         };

@@ -13,6 +13,7 @@ use crate::sql::types::Value;
 use futures::future::BoxFuture;
 use quorate_exec::copy::binary::RowDecoder;
 use quorate_exec::copy::{Decoder, Layout, Line};
+use quorate_exec::monitor::{Command, Tracker};
 use quorate_exec::{Inserter, Run, Step};
 use quorate_net::runtime::Instant;
 use quorate_planner::parser::Script;
@@ -40,6 +41,7 @@ pub struct CopyIn {
     run: Box<Run>,
     decoder: Decoder,
     inserter: Inserter,
+    tracker: Tracker,
     binary: Option<RowDecoder>,
     pending: Vec<Input>,
     /// The bytes of data since rows were last written.
@@ -141,6 +143,7 @@ impl Session {
             binary: layout.binary.then(|| RowDecoder::new(table, &copy.names, &copy.fields, layout.encoding)),
             decoder: Decoder::new(layout, table, &copy.names),
             inserter: Inserter::new(run.program().target.clone()?),
+            tracker: self.state.activity.track(Command::CopyFrom, copy.insert.table.id.0),
             run,
             pending: Vec::new(),
             received: 0,
@@ -181,6 +184,7 @@ impl Session {
     pub async fn copy_data(&mut self, copy: &mut CopyIn, data: &[u8]) -> Result<(), Error> {
         copy.decode(Some(data))?;
         copy.received += data.len();
+        copy.tracker.update(|progress| progress.bytes += data.len() as u64);
         let is_due = copy.pending.len() >= BATCH || copy.received >= BATCH_BYTES;
         if is_due { self.copy_rows(copy, false).await } else { Ok(()) }
     }
@@ -239,8 +243,12 @@ impl Session {
             }
             origins.resize(rows.len(), origin);
         }
+        let excluded = count.saturating_sub(rows.len()) as u64;
         let mut context = copy.run.context(txn, &self.gateway.client);
         let inserted = copy.inserter.insert_boxed(&mut context, &plan.insert, rows).await;
+        copy.tracker.update(|progress| {
+            (progress.rows, progress.excluded) = (copy.inserter.count, progress.excluded + excluded)
+        });
         inserted.map_err(|error| {
             let Some(&(number, fields)) = origins.get(copy.inserter.place) else { return error };
             match error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR) {

@@ -3,7 +3,8 @@
 use crate::error::Error;
 use crate::session::{CopyFormat, Execution, Fetch, Session};
 use quorate_exec::copy::{Layout, binary, encode_line, forced_quotes};
-use quorate_planner::plan::CopyTo;
+use quorate_exec::monitor::{Command, Tracker};
+use quorate_planner::plan::{CopyTo, Need, Plan};
 use quorate_types::{Type, Value};
 
 /// Rows of COPY TO STDOUT, each with the end of its line. A quoted field of CSV may hold newlines, so only the writer of
@@ -46,11 +47,14 @@ pub(in crate::session) struct CopyOut {
     /// Whether the header of the binary format has been written, and whether its trailer has.
     begun: bool,
     ended: bool,
+    /// Dropped with the last row.
+    tracker: Option<Tracker>,
 }
 
 impl CopyOut {
-    pub(in crate::session) fn new(copy: &CopyTo, layout: Layout) -> CopyOut {
+    fn new(copy: &CopyTo, layout: Layout, tracker: Tracker) -> CopyOut {
         CopyOut {
+            tracker: Some(tracker),
             layout,
             begun: false,
             ended: false,
@@ -81,6 +85,18 @@ impl CopyOut {
         Ok(out)
     }
 
+    /// Counts the rows of a fetch as sent. Returns their lines, or `None` at the end.
+    fn sent(&mut self, fetch: &Fetch, out: CopyRows) -> Option<CopyRows> {
+        if let Some(tracker) = &self.tracker {
+            tracker.update(|progress| {
+                progress.rows += fetch.rows.len() as u64;
+                progress.bytes += out.bytes.len() as u64;
+            });
+        }
+        self.tracker.take_if(|_| fetch.done);
+        (!out.ends.is_empty() || !fetch.done).then_some(out)
+    }
+
     /// The format and the number of columns.
     pub(in crate::session) fn format(&self) -> (CopyFormat, usize) {
         (if self.layout.csv { CopyFormat::Csv } else { CopyFormat::Text }, self.types.len())
@@ -88,6 +104,16 @@ impl CopyOut {
 }
 
 impl Session {
+    /// Begins a COPY TO STDOUT, which is the body of `plan`.
+    pub(in crate::session) fn begin_copy_out(&self, plan: &Plan, copy: &CopyTo) -> CopyOut {
+        let mut read = plan.needs.iter().filter_map(|need| match need {
+            Need::Rows { relation, .. } => Some(*relation),
+            _ => None,
+        });
+        let relation = read.next().filter(|_| read.next().is_none()).unwrap_or(0);
+        CopyOut::new(copy, self.copy_layout(&copy.format), self.state.activity.track(Command::CopyTo, relation))
+    }
+
     /// The next rows of COPY TO STDOUT; `None` at the end, when [`Execution::tag`] is final.
     #[crate::boxed]
     pub async fn fetch_copy(&mut self, execution: &mut Execution) -> Result<Option<CopyRows>, Error> {
@@ -98,7 +124,7 @@ impl Session {
         let Some(copy) = execution.copy_out.as_mut() else { return Ok(None) };
         let mut out = CopyRows::default();
         if copy.is_binary() {
-            return copy.binary_rows(&fetch).map(|out| (!out.ends.is_empty() || !fetch.done).then_some(out));
+            return copy.binary_rows(&fetch).map(|out| copy.sent(&fetch, out));
         }
         if let Some(names) = copy.header.take() {
             let fields: Vec<Option<String>> = names.into_iter().map(Some).collect();
@@ -114,6 +140,6 @@ impl Session {
             let fields: Vec<Option<String>> = row.iter().zip(&copy.types).map(shown).collect();
             out.push(&copy.layout, &fields, &copy.quoted)?;
         }
-        Ok((!out.ends.is_empty() || !fetch.done).then_some(out))
+        Ok(copy.sent(&fetch, out))
     }
 }

@@ -335,7 +335,7 @@ impl Session {
             }
         };
         if let PlanBody::CopyTo(copy) = &planned.program.plan.body {
-            execution.copy_out = Some(Box::new(CopyOut::new(copy, self.copy_layout(&copy.format))));
+            execution.copy_out = Some(Box::new(self.begin_copy_out(&planned.program.plan, copy)));
             execution.columns = None;
         } else {
             execution.declared.clone_from(&planned.declared);

@@ -26,13 +26,10 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
         }
     }
     for table in &relations.tables {
-        let (actor, view) = (rows.env.facts.actor.clone(), rows.env.facts.catalog.clone());
-        let on_all = actor.rights_on(&view, ObjectClass::Table, table.id.0).common(ObjectClass::Column.all());
-        let sees_all = !on_all.is_none() || actor.owns(&view, ObjectClass::Table, table.id.0);
         let updatable =
             rows.wants("is_updatable").then(|| user_views::updatable(rows.env, table)).flatten().unwrap_or_default();
         for (place, column) in table.visible_columns() {
-            if !sees_all && actor.rights_on_column(&view, table.id.0, column.id).is_none() {
+            if !is_shown(rows, table, column) {
                 continue;
             }
             let (schema, ordinal) = (schema_name(rows.env, table.schema), number(column.id));
@@ -44,6 +41,14 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
         }
     }
     true
+}
+
+/// Whether the current role owns the table, or has a right on the column.
+pub fn is_shown(rows: &Rows<'_>, table: &Table, column: &Column) -> bool {
+    let (actor, view, id) = (&rows.env.facts.actor, &rows.env.facts.catalog, table.id.0);
+    actor.owns(view, ObjectClass::Table, id)
+        || !actor.rights_on(view, ObjectClass::Table, id).common(ObjectClass::Column.all()).is_none()
+        || !actor.rights_on_column(view, id, column.id).is_none()
 }
 
 struct Named<'a> {
@@ -86,7 +91,7 @@ pub fn type_fact(fact: TypeFact, ty: &Type) -> Value {
 }
 
 /// Most characters and most bytes of a string.
-fn lengths(ty: &Type) -> [Value; 2] {
+pub fn lengths(ty: &Type) -> [Value; 2] {
     match ty {
         Type::Varchar(Some(length)) | Type::Char(Some(length)) => {
             [Value::Int4(*length as i32), Value::Int4((*length * 4) as i32)]
@@ -98,7 +103,7 @@ fn lengths(ty: &Type) -> [Value; 2] {
 }
 
 /// Digits after the second: the modifier of these types in its lowest bits.
-fn digits(ty: &Type) -> Value {
+pub fn digits(ty: &Type) -> Value {
     match ty {
         Type::Named(_) if ty.category_letter() == 'D' => digits(&Type::TIME.with_typmod(ty.typmod())),
         Type::Date => Value::Int4(0),
@@ -111,7 +116,7 @@ fn digits(ty: &Type) -> Value {
 }
 
 /// Database, schema and name of a collation that is not the default one.
-fn collation(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
+pub fn collation(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
     let own = system::form(ty).collation;
     let found = rows.env.facts.catalog.collation_name(own).filter(|_| own != Collation::DEFAULT.oid());
     found.map(|(schema, name)| [catalog(rows), text(schema_name(rows.env, schema)), text(name)]).unwrap_or_default()

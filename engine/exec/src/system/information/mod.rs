@@ -5,16 +5,21 @@
 //!   constraints.rs  table_constraints, key_column_usage, referential_constraints, check_constraints, ...
 //!   privileges.rs   table_privileges, column_privileges, enabled_roles, ...
 //!   routines.rs     routines, parameters, triggers
+//!   types.rs        attributes, domain_constraints, column_udt_usage, data_type_privileges, ...
+//!   usage.rs        the objects that routines, views, checks, generated columns and triggers use
 //!   this file       tables, schemata, sequences, and views of few rows
 //! ```
 
 mod columns;
 mod constraints;
 mod privileges;
-
 mod routines;
+mod types;
+mod usage;
+
 use super::rights::owner_name;
 use super::{Rows, schema_name, text, yes_no};
+use crate::settings::table::SERVER_VERSION;
 use columns::numeric_facts;
 pub use columns::type_fact;
 use quorate_planner::catalog::acl::ObjectClass;
@@ -31,8 +36,9 @@ pub fn fill(rows: &mut Rows<'_>) {
         "sequences" => sequences(rows),
         "information_schema_catalog_name" => rows.push([("catalog_name", text(&rows.env.facts.database))]),
         "character_sets" => character_sets(rows),
-        "collations" => collations(rows),
-        _ if columns::fill(rows) || privileges::fill(rows) => {}
+        "collations" | "collation_character_set_applicability" => collations(rows),
+        "sql_implementation_info" => implementation(rows),
+        _ if columns::fill(rows) || privileges::fill(rows) || types::fill(rows) || usage::fill(rows) => {}
         _ => constraints::fill(rows),
     }
 }
@@ -130,11 +136,45 @@ fn collations(rows: &mut Rows<'_>) {
     let own = facts.catalog.user_collations(facts.database_id);
     let own = own.filter_map(|known| Some((facts.catalog.schema_name(known.schema)?, known.name.as_str())));
     for (schema, name) in own.chain(system::collations().map(|(_, name)| (system::PG_CATALOG, name))) {
-        rows.push([
+        rows.push_all(&[
             ("collation_catalog", catalog(rows)),
             ("collation_schema", text(schema)),
             ("collation_name", text(name)),
             ("pad_attribute", text("NO PAD")),
+            ("character_set_name", text("UTF8")),
+        ]);
+    }
+}
+
+/// The standard's numbers and names of the items, with PostgreSQL's codes for their values.
+fn implementation(rows: &mut Rows<'_>) {
+    let isolation = match rows.env.settings.get("default_transaction_isolation") {
+        Some("serializable") => 8,
+        Some("repeatable read") => 4,
+        _ => 2,
+    };
+    let (major, minor) = SERVER_VERSION.split_once('.').unwrap_or_default();
+    let version = format!("{major}.{minor:0>2}.0000");
+    let items = [
+        ("10003", "CATALOG NAME", None, Some("Y")),
+        ("10004", "COLLATING SEQUENCE", None, Some("ucs_basic")),
+        ("23", "CURSOR COMMIT BEHAVIOR", Some(1), None),
+        ("2", "DATA SOURCE NAME", None, Some("")),
+        ("17", "DBMS NAME", None, Some("PostgreSQL")),
+        ("18", "DBMS VERSION", None, Some(version.as_str())),
+        ("26", "DEFAULT TRANSACTION ISOLATION", Some(isolation), None),
+        ("28", "IDENTIFIER CASE", Some(3), None),
+        ("85", "NULL COLLATION", Some(0), None),
+        ("13", "SERVER NAME", None, Some("")),
+        ("94", "SPECIAL CHARACTERS", None, Some("")),
+        ("46", "TRANSACTION CAPABLE", Some(2), None),
+    ];
+    for (id, name, number, word) in items {
+        rows.push([
+            ("implementation_info_id", text(id)),
+            ("implementation_info_name", text(name)),
+            ("integer_value", number.map(Value::Int4).into()),
+            ("character_value", word.into()),
         ]);
     }
 }

@@ -17,6 +17,8 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
         "table_privileges" | "role_table_grants" => table_privileges(rows),
         "column_privileges" | "role_column_grants" => column_privileges(rows),
         "usage_privileges" | "role_usage_grants" => usage_privileges(rows),
+        "routine_privileges" | "role_routine_grants" => routine_privileges(rows),
+        "udt_privileges" | "role_udt_grants" => type_privileges(rows),
         "enabled_roles" => {
             let actor = rows.env.facts.actor.clone();
             let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();
@@ -125,7 +127,51 @@ fn column_privileges(rows: &mut Rows<'_>) {
     }
 }
 
-/// USAGE on sequences, and on collations, which PUBLIC may use.
+/// A row for each shown grant of the only right that an object of its class has. `names` are the columns that name the object.
+fn grants(rows: &mut Rows<'_>, (class, id): (ObjectClass, u32), names: &[(&str, Value)]) {
+    let (acl, owner) = (rows.env.facts.catalog.acl(class, id).into_owned(), owner(rows, class, id));
+    list_grants(rows, &acl, (class, owner), names);
+}
+
+fn list_grants(rows: &mut Rows<'_>, acl: &Acl, (class, owner): (ObjectClass, RoleId), names: &[(&str, Value)]) {
+    for item in shown_items(rows, acl) {
+        for (right, name) in item.rights.common(class.all()).each() {
+            let grant = [
+                ("grantor", role_name(rows, item.grantor)),
+                ("grantee", grantee(rows, item.grantee)),
+                ("privilege_type", text(if rows.name().contains("udt") { "TYPE USAGE" } else { name })),
+                ("is_grantable", is_grantable(rows, &item, right, owner)),
+            ];
+            rows.push_all(&[names, &grant].concat());
+        }
+    }
+}
+
+fn routine_privileges(rows: &mut Rows<'_>) {
+    let facts = &rows.env.facts;
+    for routine in facts.catalog.routines(facts.database_id) {
+        let names = super::routines::names(rows, routine);
+        grants(rows, (ObjectClass::Function, routine.id), &names);
+    }
+}
+
+/// The rights on composite types. The row type of a table has those that any type begins with.
+fn type_privileges(rows: &mut Rows<'_>) {
+    let facts = &rows.env.facts;
+    let named = |rows: &Rows<'_>, schema, name: &str| {
+        [("udt_catalog", catalog(rows)), ("udt_schema", text(schema_name(rows.env, schema))), ("udt_name", text(name))]
+    };
+    for known in facts.catalog.user_types(facts.database_id).filter(|known| known.attributes().is_some()) {
+        let names = named(rows, known.schema, &known.name);
+        grants(rows, (ObjectClass::Type, known.id), &names);
+    }
+    for table in facts.catalog.tables_of(facts.database_id) {
+        let (names, owner) = (named(rows, table.schema, &table.name), owner(rows, ObjectClass::Table, table.id.0));
+        list_grants(rows, &Acl::default_of(ObjectClass::Type, owner), (ObjectClass::Type, owner), &names);
+    }
+}
+
+/// USAGE on sequences and domains, and on collations, which PUBLIC may use.
 fn usage_privileges(rows: &mut Rows<'_>) {
     for sequence in rows.asked.relations(rows.env).sequences {
         let id = sequence.id.0;
@@ -143,6 +189,16 @@ fn usage_privileges(rows: &mut Rows<'_>) {
                 ("is_grantable", is_grantable(rows, &item, Rights::USAGE, owner)),
             ]);
         }
+    }
+    let facts = &rows.env.facts;
+    for domain in facts.catalog.user_types(facts.database_id).filter(|known| known.domain_base().is_some()) {
+        let names = [
+            ("object_catalog", catalog(rows)),
+            ("object_schema", text(schema_name(rows.env, domain.schema))),
+            ("object_name", text(&domain.name)),
+            ("object_type", text("DOMAIN")),
+        ];
+        grants(rows, (ObjectClass::Type, domain.id), &names);
     }
     if rows.name() == "role_usage_grants" {
         return;

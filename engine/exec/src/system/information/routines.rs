@@ -18,12 +18,19 @@ pub fn fill(rows: &mut Rows<'_>) {
     }
     let facts = &rows.env.facts;
     for routine in facts.catalog.routines(facts.database_id) {
-        let is_own = facts.actor.owns(&facts.catalog, ObjectClass::Function, routine.id);
-        if is_own || !facts.actor.rights_on(&facts.catalog, ObjectClass::Function, routine.id).is_none() {
+        if is_shown(rows, routine) {
+            let is_own = facts.actor.owns(&facts.catalog, ObjectClass::Function, routine.id);
             let push = if rows.name() == "routines" { routine_row } else { parameters };
             push(rows, routine, is_own);
         }
     }
+}
+
+/// Whether the current role owns the routine or may call it.
+pub fn is_shown(rows: &Rows<'_>, routine: &Routine) -> bool {
+    let (actor, view) = (&rows.env.facts.actor, &rows.env.facts.catalog);
+    actor.owns(view, ObjectClass::Function, routine.id)
+        || !actor.rights_on(view, ObjectClass::Function, routine.id).is_none()
 }
 
 /// The name of a type for the standard, and its database, schema and name.
@@ -38,8 +45,21 @@ fn described(rows: &Rows<'_>, oid: u32) -> (Value, [Value; 3]) {
     }
 }
 
-fn specific_name(routine: &Routine) -> Value {
+pub fn specific_name(routine: &Routine) -> Value {
     text(format!("{}_{}", routine.name, routine.id))
+}
+
+/// The columns that name a routine in the views about its rights and its uses.
+pub fn names(rows: &Rows<'_>, routine: &Routine) -> [(&'static str, Value); 6] {
+    let schema = text(schema_name(rows.env, routine.schema));
+    [
+        ("specific_catalog", catalog(rows)),
+        ("specific_schema", schema.clone()),
+        ("specific_name", specific_name(routine)),
+        ("routine_catalog", catalog(rows)),
+        ("routine_schema", schema),
+        ("routine_name", text(&routine.name)),
+    ]
 }
 
 fn routine_row(rows: &mut Rows<'_>, routine: &Routine, is_own: bool) {

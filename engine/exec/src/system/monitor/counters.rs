@@ -1,7 +1,7 @@
 //! The counters of statements, databases, tables and indexes, added up over all nodes.
 
 use super::{HIDDEN, may_see, milliseconds, number};
-use crate::monitor::{SessionStatus, ShapeStatus, TableCounts, Tally};
+use crate::monitor::{SessionStatus, ShapeStatus, TableCounts, Tally, Work};
 use crate::system::{Rows, named_indexes, oid, schema_name, text};
 use quorate_types::{Array, Type, Value};
 use std::collections::BTreeMap;
@@ -64,6 +64,7 @@ pub fn databases(rows: &mut Rows<'_>, (mut tallies, sessions): (BTreeMap<u32, Ta
             ("tup_inserted", number(all.inserted)),
             ("tup_updated", number(all.updated)),
             ("tup_deleted", number(all.deleted)),
+            ("conflicts", number(0)),
             ("deadlocks", number(counts.deadlocks)),
             ("sessions", number(counts.sessions)),
         ]);
@@ -116,4 +117,16 @@ pub fn indexes(rows: &mut Rows<'_>, tally: Tally) {
             ]);
         }
     }
+}
+
+/// `pg_stat_wal`: the Raft log of the session's node.
+pub fn log(rows: &mut Rows<'_>, of_nodes: Vec<(u64, Work)>) {
+    let facts = &rows.env.facts;
+    let own = of_nodes.iter().find(|(node, _)| *node == facts.cluster.node_id()).map(|(_, work)| work);
+    rows.push([
+        ("wal_records", own.map(|work| number(work.raft_entries)).into()),
+        ("wal_fpi", number(0)),
+        ("wal_sync", own.map(|work| number(work.fsyncs)).into()),
+        ("stats_reset", Value::Timestamptz(facts.started)),
+    ]);
 }

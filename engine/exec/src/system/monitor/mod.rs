@@ -1,35 +1,43 @@
 //! The system tables whose rows all nodes are asked for.
 //!
 //! ```text
-//!   sessions.rs   pg_stat_activity, pg_stat_ssl, pg_stat_replication, pg_locks
-//!   counters.rs   pg_stat_statements, pg_stat_database, pg_stat_user_tables, pg_stat_user_indexes
+//!   sessions.rs   pg_stat_activity, pg_stat_ssl, pg_stat_gssapi, pg_stat_replication, pg_locks
+//!   counters.rs   pg_stat_statements, pg_stat_database, pg_stat_user_tables, pg_stat_user_indexes, pg_stat_wal
+//!   progress.rs   pg_stat_progress_*
+//!   absent.rs     pg_stat_archiver, pg_stat_bgwriter, ...: the counters of work that is never done
 //!   history.rs    quorate.events, slow_statements, recent_commits, commit_steps, heat, metrics, scrubs, memory, work
 //! ```
 //! Invariant: a role without `pg_read_all_stats` sees the texts of no other role's statements.
 
+mod absent;
 mod counters;
 mod history;
+pub(super) mod progress;
 mod sessions;
 
 use super::{Asked, Rows};
 use crate::Row;
-use crate::eval::Env;
+use crate::eval::{Context, Env};
 use crate::monitor::waits::Waits;
 use crate::monitor::{HIDDEN, Question, ask, ask_all, tallies};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{RoleId, system};
 use quorate_types::Value;
+use quorate_types::error::Result;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The rows of the table, if it is one of these.
-pub fn rows<'a>(asked: &'a Asked<'_>, env: &'a mut Env) -> BoxFuture<'a, Option<Vec<Row>>> {
+pub fn rows<'a>(asked: &'a Asked<'_>, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Option<Vec<Row>>>> {
     Box::pin(async move {
-        match asked.table.schema {
-            system::PG_CATALOG_ID => of_postgresql(asked, env).await,
-            system::QUORATE_ID => of_quorate(asked, env).await,
+        Ok(match (asked.table.schema, asked.table.name) {
+            (system::PG_CATALOG_ID, "pg_stat_user_functions" | "pg_stat_xact_user_functions") => {
+                Some(absent::functions(context.env)?)
+            }
+            (system::PG_CATALOG_ID, _) => of_postgresql(asked, context.env).await,
+            (system::QUORATE_ID, _) => of_quorate(asked, context.env).await,
             _ => None,
-        }
+        })
     })
 }
 
@@ -47,6 +55,20 @@ async fn of_postgresql(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
             let all = ask_all(env, Question::Sessions).await;
             filled(asked, env, all, sessions::ssl)
         }
+        "pg_stat_gssapi" => {
+            let all = ask_all(env, Question::Sessions).await;
+            filled(asked, env, all, sessions::gssapi)
+        }
+        "pg_stat_progress_create_index" | "pg_stat_progress_copy" | "pg_stat_progress_analyze" => {
+            listed(asked, env, Question::Progress, progress::command).await
+        }
+        "pg_stat_wal" => {
+            let all = ask(env, Question::Work).await;
+            filled(asked, env, all, counters::log)
+        }
+        "pg_stat_archiver" => filled(asked, env, (), absent::archiver),
+        "pg_stat_bgwriter" | "pg_stat_recovery_prefetch" => filled(asked, env, (), absent::zeros),
+        "pg_stat_database_conflicts" => filled(asked, env, (), absent::conflicts),
         "pg_stat_replication" if env.facts.state.client.version().has(quorate_storage::Feature::Replication) => {
             let all = (ask_all(env, Question::Slots).await, ask_all(env, Question::Sessions).await);
             filled(asked, env, all, sessions::replication)

@@ -1,8 +1,8 @@
-//! `pg_stat_activity`, `pg_stat_ssl`, `pg_stat_replication` and `pg_locks`.
+//! `pg_stat_activity`, `pg_stat_ssl`, `pg_stat_gssapi`, `pg_stat_replication` and `pg_locks`.
 
 use super::{HIDDEN, may_see, number};
 use crate::monitor::waits::Waits;
-use crate::monitor::{SessionStatus, SlotUse, State};
+use crate::monitor::{SessionStatus, SlotUse, State, address};
 use crate::system::{Rows, oid, text};
 use quorate_planner::catalog::{DatabaseId, RoleId, TableId};
 use quorate_storage::keys::NAMED_PREFIX;
@@ -38,7 +38,7 @@ pub fn activity(rows: &mut Rows<'_>, (sessions, waits, delayed): Sessions) {
             ("usesysid", oid(session.role)),
             ("usename", env.facts.rights.role(RoleId(session.role)).map(|role| role.name.as_str()).into()),
             ("application_name", text(&session.application)),
-            ("client_addr", shown(session.peer.map(|peer| peer.client.ip().to_string()).into())),
+            ("client_addr", shown(session.peer.map(|peer| address(peer.client.ip())).into())),
             ("client_port", shown(session.peer.map_or(-1, |peer| i32::from(peer.client.port())).into())),
             ("backend_start", shown(Value::Timestamptz(session.connected))),
             ("xact_start", shown(time(session.transaction.or(session.statement.filter(|_| is_active))))),
@@ -64,6 +64,15 @@ pub fn ssl(rows: &mut Rows<'_>, sessions: Vec<(u64, SessionStatus)>) {
     }
 }
 
+/// No connection uses GSSAPI.
+pub fn gssapi(rows: &mut Rows<'_>, sessions: Vec<(u64, SessionStatus)>) {
+    for (_, session) in sessions {
+        if session.peer.is_some() && may_see(rows.env, session.role) {
+            rows.push([("pid", session.pid.into()), ("gss_authenticated", false.into()), ("encrypted", false.into())]);
+        }
+    }
+}
+
 pub fn replication(rows: &mut Rows<'_>, (slots, sessions): (Vec<(u64, SlotUse)>, Vec<(u64, SessionStatus)>)) {
     let env = rows.env;
     let streams: BTreeMap<i32, _> = slots.iter().filter_map(|(_, slot)| Some((slot.pid, slot.stream?))).collect();
@@ -76,7 +85,7 @@ pub fn replication(rows: &mut Rows<'_>, (slots, sessions): (Vec<(u64, SlotUse)>,
             ("usesysid", oid(session.role)),
             ("usename", env.facts.rights.role(RoleId(session.role)).map(|role| role.name.as_str()).into()),
             ("application_name", text(&session.application)),
-            ("client_addr", shown(session.peer.map(|peer| peer.client.ip().to_string()).into())),
+            ("client_addr", shown(session.peer.map(|peer| address(peer.client.ip())).into())),
             ("client_port", shown(session.peer.map(|peer| i32::from(peer.client.port())).into())),
             ("backend_start", shown(Value::Timestamptz(session.connected))),
             ("state", shown(text(if stream.has_caught_up { "streaming" } else { "catchup" }))),

@@ -144,11 +144,9 @@ impl Binder<'_> {
         if quorate_function::is_sql_json(name) {
             return Some(self.at(super::newer::sql_json(name), span));
         }
-        let message = format!("function {name} is not supported");
-        let hint = "The page \"Functions\" of the manual lists the functions that exist.";
         // These are syntax in PostgreSQL, and so not among its functions.
         let is_of_xml = matches!(name, "xmlconcat" | "xmlforest" | "xmlparse");
-        (is_of_xml || quorate_function::is_in_postgres(name)).then(|| self.at(Error::unsupported(message, hint), span))
+        (is_of_xml || quorate_function::is_in_postgres(name)).then(|| self.at(quorate_function::refusal(name), span))
     }
 }
 

@@ -177,7 +177,7 @@ impl Binder<'_> {
             if let Some(value) = self.undeclared_in_extension(name, &args, span)? {
                 return Ok(value);
             }
-            return Err(self.no_function(name, &types, span));
+            return self.refused_call(name, &args, span)?.ok_or_else(|| self.no_function(name, &types, span));
         };
         let mut ty = populated.filter(|row| *row.base() == choice.result).unwrap_or(choice.result);
         let chooses = matches!(name, "greatest" | "least");

@@ -25,6 +25,7 @@ pub(super) mod newer;
 pub(super) mod operator;
 pub(super) mod operator_schema;
 mod pattern;
+mod refused;
 pub(super) mod row_ops;
 mod special;
 mod subquery;

@@ -1,6 +1,7 @@
 //! FROM: tables, subqueries, functions and joins, as a relation and the names it brings.
 
 use super::refuse::Alias;
+use super::view_function::view_behind;
 use crate::binder::Binder;
 use crate::binder::scope::{Level, Scope, ScopeColumn, ScopeTable, ident, name_parts, name_span};
 use crate::catalog::acl::Rights;
@@ -432,6 +433,7 @@ impl Binder<'_> {
             }
             Relation::Virtual(table) => {
                 let name = table.name;
+                self.note_system_table(table.oid);
                 self.system_table(table, name, alias)
             }
             Relation::Index(..) => {
@@ -519,35 +521,6 @@ impl Binder<'_> {
         }
         Ok((super::select::extended(query.rel, copies), scope))
     }
-
-    fn view_as_function(&mut self, view: ViewFunction, alias: Option<&Alias>, span: Span) -> Result<Source> {
-        let name = ["pg_catalog", view.view].map(|part| ast::Ident::with_span(span, part));
-        let own = Alias { name: view.function.to_owned(), columns: Vec::new(), types: Vec::new(), span };
-        let (rel, scope) = self.named_table(&ast::ObjectName::from(name.to_vec()), None)?;
-        let columns = scope.columns.into_iter().filter(|column| !view.without.contains(&&*column.name)).collect();
-        Ok((rel, self.aliased(None, "", columns, Some(alias.unwrap_or(&own)))?))
-    }
-}
-
-/// A function that is behind a system view in PostgreSQL. Here the view implements it.
-#[derive(Clone, Copy)]
-struct ViewFunction {
-    function: &'static str,
-    view: &'static str,
-    /// The columns that only the view has.
-    without: &'static [&'static str],
-}
-
-fn view_behind(name: &[String]) -> Option<ViewFunction> {
-    const ALL: [ViewFunction; 2] = [
-        ViewFunction { function: "pg_show_all_settings", view: "pg_settings", without: &[] },
-        ViewFunction {
-            function: "pg_available_extensions",
-            view: "pg_available_extensions",
-            without: &["installed_version"],
-        },
-    ];
-    ALL.into_iter().find(|known| name.last().is_some_and(|name| name == known.function))
 }
 
 /// Whether something in an item may see those to its left.

@@ -195,6 +195,9 @@ impl Binder<'_> {
     /// A call over bound arguments as a source of rows.
     pub(in crate::binder) fn rows_of(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<Rows> {
         let Some(name) = functions::table_function(name) else {
+            if let Some(rows) = self.refused_rows(name, &args, span)? {
+                return Ok(rows);
+            }
             let value = match name {
                 "coalesce" => self.unify(args, "COALESCE", span).map(|(args, ty)| Expr::Coalesce { args, ty })?,
                 _ => self.call(name, args, span)?,

@@ -24,6 +24,7 @@ mod rows_from;
 mod sample;
 pub(super) mod select;
 pub(super) mod set_calls;
+mod view_function;
 pub(super) mod with;
 
 use super::Binder;

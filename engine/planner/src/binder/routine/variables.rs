@@ -46,6 +46,11 @@ impl<'a> Variables<'a> {
         Variables { body: Some((&call.routine, id)), ..Variables::new(code, code.sql[id].scope, &call.tables) }
     }
 
+    /// Whether the statement is in the body of a routine in SQL, which is checked when it is created.
+    pub(in crate::binder) fn are_of_sql_body(&self) -> bool {
+        self.body.is_some_and(|(routine, _)| routine.language == crate::catalog::routine::Language::Sql)
+    }
+
     /// The search path that the statement is first bound on, if that is not the caller's.
     pub(super) fn home_path(&self, catalog: &CatalogView) -> Option<SearchPath> {
         self.body?.0.home_path(catalog)

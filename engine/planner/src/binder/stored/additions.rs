@@ -41,7 +41,15 @@ impl Binder<'_> {
     /// Notes the call of a built-in function.
     pub(in crate::binder) fn note_built_in(&self, choice: &Choice) {
         self.note_addition_if(|| choice.is_addition());
-        if !version5::knows_function(choice.name) {
+        let is_later_overload = choice.name == "age" && choice.args == [Some(Type::Xid)];
+        if is_later_overload || !version5::knows_function(choice.name) {
+            self.note_newer();
+        }
+    }
+
+    /// Notes that the text reads a system table.
+    pub(in crate::binder) fn note_system_table(&self, oid: u32) {
+        if !version5::knows_system_table(oid) {
             self.note_newer();
         }
     }

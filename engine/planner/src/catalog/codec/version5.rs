@@ -7,6 +7,21 @@ use crate::catalog::stored::Addition;
 use crate::catalog::{Column, Descriptor, RoleRecord, Stored, Table};
 use quorate_types::{Collation, Type, newer};
 
+const LATER_FUNCTIONS: &[&str] = &[
+    "inet_client_port",
+    "inet_server_addr",
+    "mxid_age",
+    "pg_current_logfile",
+    "pg_jit_available",
+    "pg_last_xact_replay_timestamp",
+    "pg_ls_tmpdir",
+    "pg_stat_clear_snapshot",
+    "pg_stat_force_next_flush",
+    "quorate.node_of",
+    "uuidv4",
+    "uuidv7",
+];
+
 impl Descriptor {
     /// Removes the names of NOT NULL constraints, which version 5 accepts without keeping them. Returns false if it has anything
     /// else that these nodes lack.
@@ -29,7 +44,12 @@ impl Descriptor {
 
 /// Whether these nodes have the function that is declared under this name, provided that they have its types.
 pub(crate) fn knows_function(name: &str) -> bool {
-    !matches!(name, "uuidv4" | "uuidv7" | "quorate.node_of")
+    !LATER_FUNCTIONS.contains(&name)
+}
+
+/// Whether these nodes have the system table with this OID.
+pub(crate) fn knows_system_table(oid: u32) -> bool {
+    !matches!(oid, 2_613 | 3_429 | 6_000 | 12_300..12_400 | 12_540..12_600)
 }
 
 fn knows_table(table: &Table) -> bool {

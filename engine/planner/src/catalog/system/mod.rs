@@ -1,11 +1,13 @@
 //! System tables: names, OIDs and columns. Their rows are made by the executor when they are read.
 //!
 //! Invariant: columns are those of PostgreSQL 15, in its order, so that `SELECT *` and drivers find what they expect.
+//! Invariant: each system relation of PostgreSQL 15 is listed or refused by name.
 
 mod cluster;
 mod facts;
 mod information_schema;
 mod pg_catalog;
+mod refused;
 
 use super::descriptor::POSTGRES_ROLE;
 use super::{Membership, Role, RoleId, RoleRecord, SchemaId, Sequence, SequenceId};
@@ -18,6 +20,7 @@ pub use facts::{
     fixed_value, form, function_name, functions_named, has_operator, member_rows, members_named, operator_of,
     own_operator, pseudo_type, pseudo_type_name,
 };
+pub use refused::refusal;
 
 /// Name of the schema of PostgreSQL's own tables.
 pub const PG_CATALOG: &str = "pg_catalog";

@@ -29,6 +29,9 @@ pub(super) const TABLES: &[&str] = &[
     "pg_authid 1260 r \
      oid:oid rolname:name rolsuper:bool rolinherit:bool rolcreaterole:bool rolcreatedb:bool rolcanlogin:bool \
      rolreplication:bool rolbypassrls:bool rolconnlimit:int4 rolpassword:text rolvaliduntil:timestamptz",
+    "pg_available_extension_versions 12300 v \
+     name:name version:text installed:bool superuser:bool trusted:bool relocatable:bool schema:name requires:name[] \
+     comment:text",
     "pg_available_extensions 12008 v \
      name:name default_version:text installed_version:text comment:text",
     "pg_cast 2605 r \
@@ -72,6 +75,8 @@ pub(super) const TABLES: &[&str] = &[
     "pg_extension 3079 r \
      oid:oid extname:name extowner:oid extnamespace:oid extrelocatable:bool extversion:text extconfig:oid[] \
      extcondition:text[]",
+    "pg_file_settings 12301 v \
+     sourcefile:text sourceline:int4 seqno:int4 name:text setting:text applied:bool error:text",
     "pg_foreign_data_wrapper 2328 r \
      oid:oid fdwname:name fdwowner:oid fdwhandler:oid fdwvalidator:oid fdwacl:text[] fdwoptions:text[]",
     "pg_foreign_server 1417 r \
@@ -80,6 +85,8 @@ pub(super) const TABLES: &[&str] = &[
      ftrelid:oid ftserver:oid ftoptions:text[]",
     "pg_group 12026 v \
      groname:name grosysid:oid grolist:oid[]",
+    "pg_ident_file_mappings 12302 v \
+     line_number:int4 map_name:text sys_name:text pg_username:text error:text",
     "pg_index 2610 r \
      indexrelid:oid indrelid:oid indnatts:int2 indnkeyatts:int2 indisunique:bool indnullsnotdistinct:bool \
      indisprimary:bool indisexclusion:bool indimmediate:bool indisclustered:bool indisvalid:bool indcheckxmin:bool \
@@ -94,6 +101,8 @@ pub(super) const TABLES: &[&str] = &[
     "pg_language 2612 r \
      oid:oid lanname:name lanowner:oid lanispl:bool lanpltrusted:bool lanplcallfoid:oid laninline:oid \
      lanvalidator:oid lanacl:text[]",
+    "pg_largeobject 2613 r \
+     loid:oid pageno:int4 data:bytea",
     "pg_largeobject_metadata 2995 r \
      oid:oid lomowner:oid lomacl:text[]",
     "pg_locks 12033 v \
@@ -146,6 +155,10 @@ pub(super) const TABLES: &[&str] = &[
     "pg_range 3541 r \
      rngtypid:oid rngsubtype:oid rngmultitypid:oid rngcollation:oid rngsubopc:oid rngcanonical:regproc \
      rngsubdiff:regproc",
+    "pg_replication_origin 6000 r \
+     roident:oid roname:text",
+    "pg_replication_origin_status 12303 v \
+     local_id:oid external_id:text remote_lsn:pg_lsn local_lsn:pg_lsn",
     "pg_replication_slots 12050 v \
      slot_name:name plugin:name slot_type:text datoid:oid database:name temporary:bool active:bool active_pid:int4 \
      xmin:xid catalog_xmin:xid restart_lsn:pg_lsn confirmed_flush_lsn:pg_lsn wal_status:text safe_wal_size:int8 \
@@ -183,7 +196,7 @@ pub(super) const TABLES: &[&str] = &[
      objoid:oid classoid:oid description:text",
     "pg_stat_activity 12062 v \
      datid:oid datname:name pid:int4 leader_pid:int4 usesysid:oid usename:name application_name:text \
-     client_addr:text client_hostname:text client_port:int4 backend_start:timestamptz xact_start:timestamptz \
+     client_addr:inet client_hostname:text client_port:int4 backend_start:timestamptz xact_start:timestamptz \
      query_start:timestamptz state_change:timestamptz wait_event_type:text wait_event:text state:text \
      backend_xid:xid backend_xmin:xid query_id:int8 query:text backend_type:text node_id:int8",
     "pg_stat_all_indexes 12063 v \
@@ -195,6 +208,13 @@ pub(super) const TABLES: &[&str] = &[
      n_mod_since_analyze:int8 n_ins_since_vacuum:int8 last_vacuum:timestamptz last_autovacuum:timestamptz \
      last_analyze:timestamptz last_autoanalyze:timestamptz vacuum_count:int8 autovacuum_count:int8 \
      analyze_count:int8 autoanalyze_count:int8",
+    "pg_stat_archiver 12304 v \
+     archived_count:int8 last_archived_wal:text last_archived_time:timestamptz failed_count:int8 \
+     last_failed_wal:text last_failed_time:timestamptz stats_reset:timestamptz",
+    "pg_stat_bgwriter 12305 v \
+     checkpoints_timed:int8 checkpoints_req:int8 checkpoint_write_time:float8 checkpoint_sync_time:float8 \
+     buffers_checkpoint:int8 buffers_clean:int8 maxwritten_clean:int8 buffers_backend:int8 \
+     buffers_backend_fsync:int8 buffers_alloc:int8 stats_reset:timestamptz",
     "pg_stat_database 12065 v \
      datid:oid datname:name numbackends:int4 xact_commit:int8 xact_rollback:int8 blks_read:int8 blks_hit:int8 \
      tup_returned:int8 tup_fetched:int8 tup_inserted:int8 tup_updated:int8 tup_deleted:int8 conflicts:int8 \
@@ -202,11 +222,45 @@ pub(super) const TABLES: &[&str] = &[
      blk_read_time:float8 blk_write_time:float8 session_time:float8 active_time:float8 \
      idle_in_transaction_time:float8 sessions:int8 sessions_abandoned:int8 sessions_fatal:int8 sessions_killed:int8 \
      stats_reset:timestamptz",
+    "pg_stat_database_conflicts 12306 v \
+     datid:oid datname:name confl_tablespace:int8 confl_lock:int8 confl_snapshot:int8 confl_bufferpin:int8 \
+     confl_deadlock:int8",
+    "pg_stat_gssapi 12307 v \
+     pid:int4 gss_authenticated:bool principal:text encrypted:bool",
+    "pg_stat_progress_analyze 12308 v \
+     pid:int4 datid:oid datname:name relid:oid phase:text sample_blks_total:int8 sample_blks_scanned:int8 \
+     ext_stats_total:int8 ext_stats_computed:int8 child_tables_total:int8 child_tables_done:int8 \
+     current_child_table_relid:oid",
+    "pg_stat_progress_basebackup 12309 v \
+     pid:int4 phase:text backup_total:int8 backup_streamed:int8 tablespaces_total:int8 tablespaces_streamed:int8",
+    "pg_stat_progress_cluster 12310 v \
+     pid:int4 datid:oid datname:name relid:oid command:text phase:text cluster_index_relid:oid \
+     heap_tuples_scanned:int8 heap_tuples_written:int8 heap_blks_total:int8 heap_blks_scanned:int8 \
+     index_rebuild_count:int8",
+    "pg_stat_progress_copy 12311 v \
+     pid:int4 datid:oid datname:name relid:oid command:text type:text bytes_processed:int8 bytes_total:int8 \
+     tuples_processed:int8 tuples_excluded:int8",
+    "pg_stat_progress_create_index 12312 v \
+     pid:int4 datid:oid datname:name relid:oid index_relid:oid command:text phase:text lockers_total:int8 \
+     lockers_done:int8 current_locker_pid:int8 blocks_total:int8 blocks_done:int8 tuples_total:int8 \
+     tuples_done:int8 partitions_total:int8 partitions_done:int8",
+    "pg_stat_progress_vacuum 12313 v \
+     pid:int4 datid:oid datname:name relid:oid phase:text heap_blks_total:int8 heap_blks_scanned:int8 \
+     heap_blks_vacuumed:int8 index_vacuum_count:int8 max_dead_tuples:int8 num_dead_tuples:int8",
+    "pg_stat_recovery_prefetch 12314 v \
+     stats_reset:timestamptz prefetch:int8 hit:int8 skip_init:int8 skip_new:int8 skip_fpw:int8 skip_rep:int8 \
+     wal_distance:int4 block_distance:int4 io_depth:int4",
     "pg_stat_replication 12066 v \
-     pid:int4 usesysid:oid usename:name application_name:text client_addr:text client_hostname:text \
+     pid:int4 usesysid:oid usename:name application_name:text client_addr:inet client_hostname:text \
      client_port:int4 backend_start:timestamptz backend_xmin:xid state:text sent_lsn:pg_lsn write_lsn:pg_lsn \
      flush_lsn:pg_lsn replay_lsn:pg_lsn write_lag:interval flush_lag:interval replay_lag:interval sync_priority:int4 \
      sync_state:text reply_time:timestamptz",
+    "pg_stat_replication_slots 12315 v \
+     slot_name:text spill_txns:int8 spill_count:int8 spill_bytes:int8 stream_txns:int8 stream_count:int8 \
+     stream_bytes:int8 total_txns:int8 total_bytes:int8 stats_reset:timestamptz",
+    "pg_stat_slru 12316 v \
+     name:text blks_zeroed:int8 blks_hit:int8 blks_read:int8 blks_written:int8 blks_exists:int8 flushes:int8 \
+     truncates:int8 stats_reset:timestamptz",
     "pg_stat_ssl 12067 v \
      pid:int4 ssl:bool version:text cipher:text bits:int4 client_dn:text client_serial:numeric issuer_dn:text",
     "pg_stat_statements 12190 v \
@@ -221,6 +275,19 @@ pub(super) const TABLES: &[&str] = &[
     "pg_stat_subscription 12244 v \
      subid:oid subname:name pid:int4 relid:oid received_lsn:pg_lsn last_msg_send_time:timestamptz \
      last_msg_receipt_time:timestamptz latest_end_lsn:pg_lsn latest_end_time:timestamptz",
+    "pg_stat_subscription_stats 12317 v \
+     subid:oid subname:name apply_error_count:int8 sync_error_count:int8 stats_reset:timestamptz",
+    "pg_stat_sys_indexes 12318 v \
+     relid:oid indexrelid:oid schemaname:name relname:name indexrelname:name idx_scan:int8 idx_tup_read:int8 \
+     idx_tup_fetch:int8",
+    "pg_stat_sys_tables 12319 v \
+     relid:oid schemaname:name relname:name seq_scan:int8 seq_tup_read:int8 idx_scan:int8 idx_tup_fetch:int8 \
+     n_tup_ins:int8 n_tup_upd:int8 n_tup_del:int8 n_tup_hot_upd:int8 n_live_tup:int8 n_dead_tup:int8 \
+     n_mod_since_analyze:int8 n_ins_since_vacuum:int8 last_vacuum:timestamptz last_autovacuum:timestamptz \
+     last_analyze:timestamptz last_autoanalyze:timestamptz vacuum_count:int8 autovacuum_count:int8 \
+     analyze_count:int8 autoanalyze_count:int8",
+    "pg_stat_user_functions 12320 v \
+     funcid:oid schemaname:name funcname:name calls:int8 total_time:float8 self_time:float8",
     "pg_stat_user_indexes 12068 v \
      relid:oid indexrelid:oid schemaname:name relname:name indexrelname:name idx_scan:int8 idx_tup_read:int8 \
      idx_tup_fetch:int8",
@@ -230,23 +297,55 @@ pub(super) const TABLES: &[&str] = &[
      n_mod_since_analyze:int8 n_ins_since_vacuum:int8 last_vacuum:timestamptz last_autovacuum:timestamptz \
      last_analyze:timestamptz last_autoanalyze:timestamptz vacuum_count:int8 autovacuum_count:int8 \
      analyze_count:int8 autoanalyze_count:int8",
+    "pg_stat_wal 12321 v \
+     wal_records:int8 wal_fpi:int8 wal_bytes:numeric wal_buffers_full:int8 wal_write:int8 wal_sync:int8 \
+     wal_write_time:float8 wal_sync_time:float8 stats_reset:timestamptz",
     "pg_stat_wal_receiver 12236 v \
      pid:int4 status:text receive_start_lsn:pg_lsn receive_start_tli:int4 written_lsn:pg_lsn flushed_lsn:pg_lsn \
      received_tli:int4 last_msg_send_time:timestamptz last_msg_receipt_time:timestamptz latest_end_lsn:pg_lsn \
      latest_end_time:timestamptz slot_name:text sender_host:text sender_port:int4 conninfo:text",
+    "pg_stat_xact_user_functions 12322 v \
+     funcid:oid schemaname:name funcname:name calls:int8 total_time:float8 self_time:float8",
+    "pg_statio_all_indexes 12323 v \
+     relid:oid indexrelid:oid schemaname:name relname:name indexrelname:name idx_blks_read:int8 idx_blks_hit:int8",
+    "pg_statio_all_sequences 12324 v \
+     relid:oid schemaname:name relname:name blks_read:int8 blks_hit:int8",
     "pg_statio_all_tables 12070 v \
      relid:oid schemaname:name relname:name heap_blks_read:int8 heap_blks_hit:int8 idx_blks_read:int8 \
      idx_blks_hit:int8 toast_blks_read:int8 toast_blks_hit:int8 tidx_blks_read:int8 tidx_blks_hit:int8",
+    "pg_statio_sys_indexes 12325 v \
+     relid:oid indexrelid:oid schemaname:name relname:name indexrelname:name idx_blks_read:int8 idx_blks_hit:int8",
+    "pg_statio_sys_sequences 12326 v \
+     relid:oid schemaname:name relname:name blks_read:int8 blks_hit:int8",
+    "pg_statio_sys_tables 12327 v \
+     relid:oid schemaname:name relname:name heap_blks_read:int8 heap_blks_hit:int8 idx_blks_read:int8 \
+     idx_blks_hit:int8 toast_blks_read:int8 toast_blks_hit:int8 tidx_blks_read:int8 tidx_blks_hit:int8",
+    "pg_statio_user_indexes 12328 v \
+     relid:oid indexrelid:oid schemaname:name relname:name indexrelname:name idx_blks_read:int8 idx_blks_hit:int8",
+    "pg_statio_user_sequences 12329 v \
+     relid:oid schemaname:name relname:name blks_read:int8 blks_hit:int8",
     "pg_statio_user_tables 12071 v \
      relid:oid schemaname:name relname:name heap_blks_read:int8 heap_blks_hit:int8 idx_blks_read:int8 \
      idx_blks_hit:int8 toast_blks_read:int8 toast_blks_hit:int8 tidx_blks_read:int8 tidx_blks_hit:int8",
     "pg_statistic_ext 3381 r \
      oid:oid stxrelid:oid stxname:name stxnamespace:oid stxowner:oid stxstattarget:int4 stxkeys:int2vector \
      stxkind:char[] stxexprs:text",
+    "pg_statistic_ext_data 3429 r \
+     stxoid:oid stxdinherit:bool stxdndistinct:text stxddependencies:text stxdmcv:text stxdexpr:text[]",
     "pg_stats 12073 v \
      schemaname:name tablename:name attname:name inherited:bool null_frac:float4 avg_width:int4 n_distinct:float4 \
      most_common_vals:text most_common_freqs:float4[] histogram_bounds:text correlation:float4 \
      most_common_elems:text most_common_elem_freqs:float4[] elem_count_histogram:float4[]",
+    "pg_stats_ext 12330 v \
+     schemaname:name tablename:name statistics_schemaname:name statistics_name:name statistics_owner:name \
+     attnames:name[] exprs:text[] kinds:char[] inherited:bool n_distinct:text dependencies:text \
+     most_common_vals:text[] most_common_val_nulls:bool[] most_common_freqs:float8[] \
+     most_common_base_freqs:float8[]",
+    "pg_stats_ext_exprs 12331 v \
+     schemaname:name tablename:name statistics_schemaname:name statistics_name:name statistics_owner:name expr:text \
+     inherited:bool null_frac:float4 avg_width:int4 n_distinct:float4 most_common_vals:text \
+     most_common_freqs:float4[] histogram_bounds:text correlation:float4 most_common_elems:text \
+     most_common_elem_freqs:float4[] elem_count_histogram:float4[]",
     "pg_subscription 6100 r \
      oid:oid subdbid:oid subskiplsn:pg_lsn subname:name subowner:oid subenabled:bool subbinary:bool substream:bool \
      subtwophasestate:char subdisableonerr:bool subconninfo:text subslotname:name subsynccommit:text \

@@ -78,6 +78,9 @@ fn gives(sql: &str, result: u32) -> bool {
 
 /// Whether SQL can call the function with these very types.
 fn is_callable(source: &Source, row: usize) -> bool {
+    if !quorate_function::refused_signatures(source.get(row, "proname")).is_empty() {
+        return false;
+    }
     let types = source.get(row, "proargtypes").split_ascii_whitespace().map(|oid| oid.parse().unwrap());
     let mut types: Vec<u32> = types.collect();
     let variadic = source.oid(row, "provariadic");

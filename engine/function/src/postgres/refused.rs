@@ -1,0 +1,43 @@
+//! The functions of PostgreSQL 15 that Quorate lacks, with their types, so that a query can name one without calling it.
+
+use crate::Volatility::Volatile;
+use crate::{Builtin, Signature, builtin};
+use quorate_types::error::Error;
+
+const SIGNATURES: &str = include_str!("signatures.txt");
+
+/// Stands for the function whose name is the first argument. It is volatile, so that only a row that reaches it calls it.
+pub static REFUSED: Builtin =
+    builtin("refused(text, any?...) -> any", Volatile, |c| Err(refusal(c.text(0)))).takes_nulls();
+
+/// The error of a function that PostgreSQL has and Quorate has not.
+pub fn refusal(name: &str) -> Error {
+    let hint = "The page \"Functions\" of the manual lists the functions that exist.";
+    Error::unsupported(format!("function {name} is not supported"), hint)
+}
+
+/// PostgreSQL's signatures of a name that Quorate lacks.
+pub fn refused_signatures(name: &str) -> Vec<Signature> {
+    if crate::signatures(name).is_some() {
+        return Vec::new();
+    }
+    let is_named = |line: &&str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with('('));
+    SIGNATURES.lines().filter(is_named).map(|line| Signature::read(line, &REFUSED)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Param;
+    use quorate_types::Type;
+
+    #[test]
+    fn every_type_is_known() {
+        for line in SIGNATURES.lines() {
+            let signature = Signature::read(line, &REFUSED);
+            let columns = signature.columns.iter().map(|(_, ty)| ty);
+            let mut all = signature.params.iter().chain(columns).chain([&signature.result]);
+            assert!(all.all(|param| *param != Param::Fixed(Type::Unknown)), "{line}");
+        }
+    }
+}
