@@ -7,10 +7,9 @@ RUN cargo build --release --locked
 FROM debian:bookworm-slim
 # The authorities that certify an S3 service, and the program through which `quorate import` reads a database file.
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates sqlite3 && rm -rf /var/lib/apt/lists/*
-RUN useradd --system --uid 7432 quorate && install -d -o quorate -m 700 /data /tokens
+RUN groupadd --gid 7432 quorate && useradd --system --uid 7432 --gid 7432 quorate && install -d -o quorate -m 700 /data
 COPY --from=build /source/target/release/quorate /usr/local/bin/
-COPY ops/member.sh /usr/local/bin/quorate-member
-USER quorate
+USER 7432:7432
 VOLUME /data
 EXPOSE 7432 7433/udp 7480
 ENTRYPOINT ["quorate"]

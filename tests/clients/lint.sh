@@ -8,16 +8,17 @@ trap 'rm -rf "$scratch"' EXIT
 tools=${LINT_CACHE:-$scratch}
 mkdir -p "$tools"
 
-shellcheck --external-sources .ci/* ops/*.sh tests/{backup-*,compose,embed,migrate-tpcc,parts,planted,prometheus}.sh tests/console/*.sh \
+shellcheck --external-sources .ci/* ops/*.sh ops/debian/p* tests/{backup-*,embed,migrate-tpcc,packages,parts,planted,prometheus}.sh tests/{console,deploy}/*.sh \
   tests/clients/*.sh tests/clients/*/*.sh tests/released/{backup,binaries,flags,open,upgrade}.sh \
   benches/{backup,changes,outgrow,overload,panics,postgres,queries,replication,soak,vectors}.sh
 rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
 javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
 [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
-"$tools/venv/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.14.*' 'mypy==1.18.*'
-"$tools/venv/bin/ruff" check --no-cache tests/clients tests/sick benches/counts benches/queries benches/report benches/vectors
-for client in tests/clients/*.py tests/clients/*/ tests/sick/ benches/counts/ benches/queries/ benches/report/ benches/vectors/; do
+"$tools/venv/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.14.*' 'mypy==1.18.*' 'yamllint==1.*'
+"$tools/venv/bin/yamllint" --strict --config-file ops/.yamllint.yaml ops
+"$tools/venv/bin/ruff" check --no-cache tests/clients tests/deploy tests/sick benches/counts benches/queries benches/report benches/vectors
+for client in tests/clients/*.py tests/clients/*/ tests/deploy/ tests/sick/ benches/counts/ benches/queries/ benches/report/ benches/vectors/; do
   [ -f "$client" ] || compgen -G "$client*.py" >/dev/null || continue
   "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$client"
 done

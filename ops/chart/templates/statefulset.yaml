@@ -1,0 +1,107 @@
+{{- $name := include "quorate.name" . }}
+{{- $service := printf "%s.%s.svc" $name .Release.Namespace }}
+{{- $names := list $name (trimSuffix ".svc" $service) $service (printf "%s.%s" $service .Values.clusterDomain) }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-nodes
+  # No node is ready before a majority runs. Rollouts still replace one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "quorate.nodes" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "quorate.nodes" . | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+    spec:
+      {{- include "quorate.pod" . | nindent 6 }}
+      # Transactions get ten seconds, and then leaderships are handed over.
+      terminationGracePeriodSeconds: 60
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {{- include "quorate.nodes" . | nindent 14 }}
+        {{- if .Values.zones.spread }}
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {{- include "quorate.nodes" . | nindent 14 }}
+        {{- end }}
+      containers:
+        - name: quorate
+          {{- include "quorate.container" . | nindent 10 }}
+          # The top of a volume belongs to root, and may hold lost+found.
+          args: [start, /data/node]
+          env:
+            {{- include "quorate.clusterEnv" . | nindent 12 }}
+            - name: POD
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: QUORATE_ADVERTISE
+              value: $(POD).{{ include "quorate.domain" . }}
+            - name: QUORATE_SQL_ADDR
+              value: 0.0.0.0:7432
+            - name: QUORATE_HTTP_ADDR
+              value: 0.0.0.0:7480
+            - name: QUORATE_SQL_NAME
+              value: {{ concat $names (.Values.sqlNames | default list) | join "," | quote }}
+            - name: QUORATE_MAX_MEMORY
+              value: {{ include "quorate.memory" . }}
+            {{- if .Values.zones.locality }}
+            - name: ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            - name: QUORATE_LOCALITY
+              value: zone=$(ZONE)
+            {{- end }}
+            {{- range $variable, $value := .Values.env }}
+            - name: {{ $variable }}
+              value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+            {{- end }}
+          ports:
+            - { name: sql, containerPort: 7432 }
+            - { name: nodes, containerPort: 7433, protocol: UDP }
+            - { name: http, containerPort: 7480 }
+          # A start replays the log, and may convert the directory. It gets an hour.
+          startupProbe:
+            httpGet: { path: /livez, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 1800
+          livenessProbe:
+            httpGet: { path: /livez, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # Rollouts and the disruption budget go by readiness, so it must wait for the node's replicas.
+          readinessProbe:
+            httpGet: { path: "/readyz?caught-up", port: http }
+            periodSeconds: 2
+            timeoutSeconds: 3
+            failureThreshold: 3
+          lifecycle:
+            # A Service tries no second pod, so the node accepts clients until every machine has dropped its address.
+            preStop: { exec: { command: [sleep, "5"] } }
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: secret, mountPath: /etc/quorate, readOnly: true }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ quote .Values.storage.size }} }
