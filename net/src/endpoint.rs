@@ -4,13 +4,15 @@
 //! packet instead of every second one raised throughput by a seventh at 128 calls in flight and doubled it at 1000.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use quinn::congestion::CubicConfig;
+use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{
-    AckFrequencyConfig, ConnectionError, ConnectionId, ConnectionIdGenerator, EndpointConfig, TransportConfig, VarInt,
+    AckFrequencyConfig, Connecting, ConnectionError, ConnectionId, ConnectionIdGenerator, Endpoint, EndpointConfig,
+    TransportConfig, VarInt,
 };
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio_util::task::TaskTracker;
@@ -102,6 +104,21 @@ pub(crate) fn open_socket(address: SocketAddr) -> io::Result<std::net::UdpSocket
     socket.set_nonblocking(true)?;
     socket.bind(&address.into())?;
     Ok(socket.into())
+}
+
+/// Dials from a new socket, for a program that is no node yet.
+pub(crate) fn dial_alone(address: SocketAddr, tls: rustls::ClientConfig) -> io::Result<(Endpoint, Connecting)> {
+    let own: IpAddr = match address.ip() {
+        ip if ip.is_loopback() && ip.is_ipv4() => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
+        IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
+    };
+    let socket = std::net::UdpSocket::bind((own, 0))?;
+    let endpoint = Endpoint::new(EndpointConfig::default(), None, socket, Arc::new(quinn::TokioRuntime))?;
+    let mut config = quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).map_err(io::Error::other)?));
+    config.transport_config(Arc::new(transport_config()));
+    let connecting = endpoint.connect_with(config, address, "join.quorate");
+    Ok((endpoint, connecting.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?))
 }
 
 /// Whether a connection failed because one end did not accept the other's certificate (a TLS alert).

@@ -17,20 +17,19 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
-use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{Connection, ConnectionError, Endpoint};
 
 use crate::codec;
-use crate::endpoint::{is_certificate_error, transport_config};
+use crate::endpoint::{dial_alone, is_certificate_error};
 use crate::frame::{FrameBatch, FrameHeader};
 use crate::identity::{ClusterId, IdentityError, join_client_config, pin_of_pem};
 use crate::runtime::Runtime;
+use crate::secret::Reception;
 use crate::stream::FrameReader;
 use crate::token::JoinToken;
 
@@ -100,6 +99,11 @@ pub trait JoinHandler: Send + Sync + 'static {
     fn required(&self) -> u16 {
         0
     }
+
+    /// The service for callers that prove a shared secret, if this node has one. Called for each connection.
+    fn reception(&self) -> Option<&Reception> {
+        None
+    }
 }
 
 /// The reason why joining failed, classified by what the user does next.
@@ -164,16 +168,10 @@ pub async fn request(
 }
 
 fn dial(address: SocketAddr, pin: [u8; 16]) -> Result<(Endpoint, quinn::Connecting), JoinError> {
-    let any = if address.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" };
-    let socket = std::net::UdpSocket::bind(any)?;
-    let endpoint = Endpoint::new(quinn::EndpointConfig::default(), None, socket, Arc::new(quinn::TokioRuntime))?;
-    let tls = join_client_config(JOIN_PROTOCOL, pin)?;
-    let tls = QuicClientConfig::try_from(tls).map_err(|error| rustls::Error::General(error.to_string()));
-    let mut config = quinn::ClientConfig::new(Arc::new(tls.map_err(IdentityError::from)?));
-    config.transport_config(Arc::new(transport_config()));
-    let connecting = endpoint.connect_with(config, address, "join.quorate");
-    let connecting = connecting.map_err(|_| JoinError::Unreachable(address.to_string()))?;
-    Ok((endpoint, connecting))
+    dial_alone(address, join_client_config(JOIN_PROTOCOL, pin)?).map_err(|error| match error.kind() {
+        std::io::ErrorKind::InvalidInput => JoinError::Unreachable(address.to_string()),
+        _ => JoinError::Socket(error),
+    })
 }
 
 async fn finish(

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   who:   identity (cluster authority, node certificates)   token (one line that admits a node)   join (token -> certificate)
-//!          trust (the certificates of servers outside the cluster)
+//!          secret (calls between holders of a shared secret)  trust (the certificates of servers outside the cluster)
 //!   what:  transport (Transport, Handler, Message, NetError)  frame (bytes on a stream)             codec (bincode, bounded)
 //!   how:   quic (real sockets)                                loopback (one process, no sockets)
 //!          relay (through a third node)                       datagrams (their count)
@@ -38,6 +38,7 @@ pub mod quic;
 mod relay;
 pub mod runtime;
 pub mod scheduler;
+pub mod secret;
 mod stream;
 pub mod token;
 pub mod transport;

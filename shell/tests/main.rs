@@ -7,6 +7,7 @@ mod backup;
 mod commands;
 mod faults;
 mod files;
+mod forming;
 mod import;
 mod manual;
 mod migrate;

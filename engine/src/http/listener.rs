@@ -53,6 +53,8 @@ pub(super) enum Host {
     Node(Node),
     /// Any node of the demo that runs, so that the console outlives each of them.
     Demo(Arc<dyn Demo>),
+    /// A node that has not started yet.
+    Starting,
 }
 
 /// The state that the connections of a listener share.
@@ -72,6 +74,7 @@ impl Site {
         match &self.host {
             Host::Node(node) => Some(node.clone()),
             Host::Demo(demo) => demo.node(),
+            Host::Starting => None,
         }
     }
 }
@@ -102,28 +105,50 @@ impl HttpListener {
         HttpListener::start((Ipv4Addr::LOCALHOST, port).into(), Host::Demo(demo), Vec::new(), None).await
     }
 
+    /// Answers health checks for a node that is still starting: it lives, and is not ready. The port is free again as soon as
+    /// the future is dropped.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Io`] if the port is taken.
+    #[crate::boxed]
+    pub async fn while_starting(address: SocketAddr) -> Result<Infallible> {
+        let (socket, site, _) = HttpListener::open(address, Host::Starting, Vec::new(), None).await?;
+        Ok(accept_all(socket, site).await)
+    }
+
     async fn start(
         address: SocketAddr,
         host: Host,
         names: Vec<String>,
         certificates: Option<Certificates>,
     ) -> Result<HttpListener> {
+        let (socket, site, key) = HttpListener::open(address, host, names, certificates).await?;
+        let (address, runtime, stop) = (socket.local_addr()?, site.runtime.clone(), CancellationToken::new());
+        drop(runtime.spawn(stop.clone().run_until_cancelled_owned(accept_all(socket, site))));
+        Ok(HttpListener { address, key, _stop: stop.drop_guard() })
+    }
+
+    async fn open(
+        address: SocketAddr,
+        host: Host,
+        names: Vec<String>,
+        certificates: Option<Certificates>,
+    ) -> Result<(TcpListener, Arc<Site>, ConsoleKey)> {
         let socket = TcpListener::bind(address).await.map_err(|error| {
             Error::of_kind(ErrorKind::Io, format!("cannot listen for HTTP on {address}: {error}")).with_source(error)
         })?;
-        let (address, runtime, stop) = (socket.local_addr()?, Runtime::real(), CancellationToken::new());
+        let (address, runtime) = (socket.local_addr()?, Runtime::real());
         let key = ConsoleKey::new(local_url(address), runtime.random_bytes());
         let site = Arc::new(Site {
             logins: Logins::new(runtime.clone(), key.clone(), address.port()),
             probes: Probes::default(),
             is_loopback: address.ip().to_canonical().is_loopback(),
-            runtime: runtime.clone(),
+            runtime,
             host,
             names,
             certificates,
         });
-        drop(runtime.spawn(stop.clone().run_until_cancelled_owned(accept_all(socket, site))));
-        Ok(HttpListener { address, key, _stop: stop.drop_guard() })
+        Ok((socket, site, key))
     }
 
     /// The address on which it listens.
@@ -151,7 +176,7 @@ fn local_url(address: SocketAddr) -> String {
 }
 
 /// Connections are tasks, so that a page which is being made delays no health check. They end with this one.
-async fn accept_all(socket: TcpListener, site: Arc<Site>) {
+async fn accept_all(socket: TcpListener, site: Arc<Site>) -> Infallible {
     let (slots, stop) = (Slots::default(), CancellationToken::new());
     let _stop = stop.clone().drop_guard();
     loop {

@@ -52,6 +52,14 @@ pub(super) async fn ready(site: &Site, node: &Node, query: &str) -> Answer {
     verdict(reasons)
 }
 
+/// The answer of a node that has not started yet, for any path.
+pub(super) fn starting(path: &str) -> Answer {
+    match path {
+        "/livez" | "/healthz" => verdict(Vec::new()),
+        _ => verdict(vec!["the node is starting, or waits for its cluster".to_owned()]),
+    }
+}
+
 fn verdict(reasons: Vec<String>) -> Answer {
     let status = if reasons.is_empty() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     let body = serde_json::json!({"ok": reasons.is_empty(), "reasons": reasons});

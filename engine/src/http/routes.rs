@@ -1,7 +1,7 @@
 //! From a request to its answer: the checks that every request passes, and the paths.
 
 use super::console::{self, Fields};
-use super::listener::Site;
+use super::listener::{Host, Site};
 use super::logins::Login;
 use super::probes;
 use bytes::Bytes;
@@ -54,6 +54,7 @@ async fn route(site: &Site, visitor: Visitor, request: Request<Incoming>) -> Ans
     match (path, &node) {
         ("/livez" | "/healthz", Some(node)) => return probes::live(node),
         ("/readyz", Some(node)) => return probes::ready(site, node, head.uri.query().unwrap_or_default()).await,
+        _ if matches!(site.host, Host::Starting) => return probes::starting(path),
         _ => {}
     }
     if !visitor.uses_tls && !visitor.from.is_loopback() {

@@ -3,7 +3,7 @@
 //! ```text
 //!   Node::start
 //!      1  open the data directory (or memory)             start/storage.rs
-//!      2  join a cluster by token, if asked to            start/identity.rs
+//!      2  join a cluster by token or by list, if asked to  start/identity.rs, membership/forming/
 //!      3  open the store; a new cluster gets r1..r4       start/mod.rs
 //!     4  threads: Raft loop, apply loop, flushes, compactions; tasks: ticks, leases, placement, address book
 //!     5  network, on threads of its own, then the gateway for sessions
@@ -52,6 +52,9 @@ pub use health::metrics::Metrics;
 pub use health::{Health, Voters};
 pub use images::RAFT as RAFT_MESSAGE;
 pub use membership::TokenStatus;
+#[doc(hidden)]
+pub use membership::forming::Forming;
+pub use membership::forming::{Formed, MemberList};
 #[doc(hidden)]
 pub use membership::gate::raft_messages;
 pub use membership::recover::{Recovery, RecoveryPlan};
@@ -185,8 +188,24 @@ impl Node {
         Node::start_real(options, budget, true).await
     }
 
+    /// Like [`Node::start_within`], or with `holds` like [`Node::start_held`], for a node of the cluster of a list. An empty
+    /// node never creates a cluster by itself then: the call waits until a listed member admits it, or until
+    /// [`MemberList::init`]. Afterwards the node admits others that know the secret.
+    ///
+    /// # Errors
+    /// As [`Node::start_within`], or the directory holds a database that is in no cluster.
+    pub async fn start_listed(
+        options: NodeOptions,
+        budget: MemoryBudget,
+        list: &MemberList,
+        holds: bool,
+    ) -> Result<Node> {
+        start::start_release(options, budget, quorate_storage::version::NEWEST, holds, Some(list), Runtime::real())
+            .await
+    }
+
     pub(crate) async fn start_real(options: NodeOptions, budget: MemoryBudget, holds: bool) -> Result<Node> {
-        start::start_release(options, budget, quorate_storage::version::NEWEST, holds, Runtime::real()).await
+        start::start_release(options, budget, quorate_storage::version::NEWEST, holds, None, Runtime::real()).await
     }
 
     /// Ends the hold of an upgrade on all nodes, and waits for the new cluster version. The previous release cannot come back

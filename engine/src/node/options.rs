@@ -1,5 +1,6 @@
 //! The options of a node.
 
+use super::membership::forming::Candidacy;
 use super::membership::rejoin::{Rejoin, Stage};
 use super::membership::version::Noted;
 use super::settings::Values;
@@ -51,6 +52,7 @@ pub(super) struct Facts {
     pub(super) settings: Values,
     pub(super) names: super::start::storage::Names,
     pub(super) rejoin: Rejoin,
+    pub(super) candidacy: Option<Candidacy>,
 }
 
 impl Default for MemoryStorage {

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! The server learns the protocol (ALPN) and the client's certificate at once. Right after the handshake it checks that
-//! every protocol but the joining one came with a certificate.
+//! every protocol but those for joining came with a certificate.
 //!
 //! Nodes check each other's certificates as of their first day (`undated`). A certificate may expire while its cluster
 //! is off, and renewing it needs the catalog, which needs connections. The roster decides which nodes are members, not

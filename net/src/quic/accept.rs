@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   packet ─► TLS ─► protocol? ─ quorate-join/1 ─► join::serve     (no certificate needed)
+//!                        ├────── quorate-secret/1 ─► Reception   (likewise)
 //!                        └────── quorate/1 ─► certificate? ─► lanes and HELLO ─► Link
 //! ```
 
@@ -18,6 +19,7 @@ use crate::endpoint::is_certificate_error;
 use crate::frame::MAX_FRAME;
 use crate::identity::cluster_in;
 use crate::join::{self, JOIN_PROTOCOL};
+use crate::secret::SECRET_PROTOCOL;
 use crate::stream::{FrameReader, StreamError};
 use crate::transport::{Class, Versions};
 
@@ -41,6 +43,7 @@ async fn admit(core: Arc<Core>, incoming: Incoming) {
     };
     match outcome {
         Some(Ok(connection)) if protocol_of(&connection) == JOIN_PROTOCOL => admit_joiner(&core, connection).await,
+        Some(Ok(connection)) if protocol_of(&connection) == SECRET_PROTOCOL => admit_caller(&core, connection).await,
         Some(Ok(connection)) => admit_node(&core, connection).await,
         // Members of another cluster dial every second, and the handler warns of them once.
         Some(Err(error)) if is_certificate_error(&error) && !is_stranger => {
@@ -79,6 +82,16 @@ async fn admit_joiner(core: &Core, connection: Connection) {
     };
     match core.join_slots.try_acquire() {
         Ok(_slot) => join::serve(connection, handler.as_ref(), &core.runtime).await,
+        Err(_) => connection.close((CloseCode::Shut as u32).into(), b"too many nodes join at this moment"),
+    }
+}
+
+async fn admit_caller(core: &Core, connection: Connection) {
+    let Some(reception) = core.join_handler.as_ref().and_then(|handler| handler.reception()) else {
+        return connection.close((CloseCode::Identity as u32).into(), b"it is starting, or has no secret");
+    };
+    match core.join_slots.try_acquire() {
+        Ok(_slot) => reception.serve(connection, &core.runtime).await,
         Err(_) => connection.close((CloseCode::Shut as u32).into(), b"too many nodes join at this moment"),
     }
 }

@@ -23,6 +23,7 @@ use crate::endpoint::{CountedRuntime, endpoint_config, open_socket, server_confi
 use crate::identity::{Identity, IdentityError, name_of};
 use crate::join::{JOIN_PROTOCOL, JoinHandler};
 use crate::runtime::Runtime;
+use crate::secret::SECRET_PROTOCOL;
 use crate::transport::{Handler, Message, NetError, PeerId};
 
 /// How long a surplus connection stays open to deliver what was already sent on it.
@@ -246,7 +247,7 @@ async fn retire(runtime: Runtime, link: Arc<Link>) {
 
 fn quic_configs(identity: &Identity) -> Result<(quinn::ClientConfig, quinn::ServerConfig), IdentityError> {
     let unusable = |error: quinn::crypto::rustls::NoInitialCipherSuite| rustls::Error::General(error.to_string());
-    let server = identity.server_config(&[NODE_PROTOCOL, JOIN_PROTOCOL])?;
+    let server = identity.server_config(&[NODE_PROTOCOL, JOIN_PROTOCOL, SECRET_PROTOCOL])?;
     let server = server_config(Arc::new(QuicServerConfig::try_from(server).map_err(unusable)?));
     let client = identity.client_config(NODE_PROTOCOL)?;
     let mut client = quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(client).map_err(unusable)?));

@@ -22,7 +22,7 @@ pub(super) const LISTEN: Duration = Duration::from_secs(2);
 pub(super) enum Expected {
     New,
     Existing,
-    /// Empty or not, it is a member of the cluster of the token.
+    /// Empty or not, it is a member of the cluster of the token or of the list.
     Joining,
     Either,
 }

@@ -1,5 +1,6 @@
 //! The commands, one module each.
 
+mod advertise;
 pub mod backup;
 pub mod bench;
 pub mod changes;
@@ -14,6 +15,7 @@ pub mod manpages;
 pub(crate) mod migrate;
 mod playground;
 mod relay;
+mod signals;
 pub mod sql;
 pub mod start;
 mod units;

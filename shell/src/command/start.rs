@@ -6,12 +6,15 @@
 //!   SIGTERM, SIGINT ─► refuse new sessions ─► let transactions finish ─► hand leaderships over ─► exit 0
 //!        again      ─► exit 6                            the node stops itself ─► exit 7
 //! ```
+//! With `--members`, an empty node first waits for its cluster.
 //! A node that has lost data stops and starts again within the process, until it has rejoined its cluster.
 //! `quorate cluster drain` has the effect of the first signal. SIGHUP has none.
 
-use super::cluster::outage;
+use super::advertise::{self, host_name, host_of, listening, resolve};
+use super::cluster::{member_list, outage};
 use super::console::KeyFile;
 use super::founding::{self, Expected, Guard};
+use super::signals::Signals;
 use super::web::HttpAddress;
 use super::{Context, runtime, units};
 use crate::client::NodeFile;
@@ -21,14 +24,12 @@ use clap::Args;
 use quorate::Isolation;
 use quorate::error::{Error, ErrorKind, SqlState};
 use quorate::http::HttpListener;
-use quorate::node::MemoryBudget;
-use quorate::node::{ClusterSettings, JoinToken, Locality, Network, Node, NodeOptions};
+use quorate::node::{ClusterSettings, JoinToken, Locality, MemberList, MemoryBudget, Network, Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions, raise_file_limit};
 use std::io::Write;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
+use std::net::{SocketAddr, ToSocketAddrs as _};
 use std::path::PathBuf;
 use std::time::Duration;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -43,6 +44,8 @@ const GRACE: Duration = Duration::from_secs(10);
 const PATIENCE: Duration = Duration::from_secs(3);
 /// Time for sessions to receive the reason why the node stopped itself.
 const LAST_WORDS: Duration = Duration::from_millis(500);
+/// Time for blocking tasks after the node has ended; the look-up of a name may hang for much longer.
+const LAST_LOOK_UP: Duration = Duration::from_millis(500);
 
 /// Run a node; an empty directory becomes a new cluster.
 #[derive(Debug, Args)]
@@ -54,11 +57,26 @@ pub struct StartArgs {
     /// Join the cluster that printed this token
     #[arg(long, value_name = "TOKEN", env = "QUORATE_JOIN", hide_env_values = true)]
     join: Option<String>,
+    /// Join these nodes, or wait with them for `quorate cluster init`
+    #[arg(
+        long,
+        value_name = "HOSTS",
+        value_delimiter = ',',
+        requires = "cluster_secret",
+        env = "QUORATE_MEMBERS",
+        hide_env = true
+    )]
+    members: Vec<String>,
+    /// The secret that the nodes of --members share
+    ///
+    /// One secret a line, as `quorate cluster secret` prints them. The file is read again for each use.
+    #[arg(long, value_name = "FILE", requires = "members", env = "QUORATE_CLUSTER_SECRET", hide_short_help = true)]
+    cluster_secret: Option<PathBuf>,
     /// Never create a cluster: refuse an empty directory (for service files)
     #[arg(long, env = "QUORATE_EXISTING", hide_short_help = true)]
     existing: bool,
     /// Create a cluster although nodes of another one dial this address
-    #[arg(long, conflicts_with_all = ["existing", "join"], hide_short_help = true)]
+    #[arg(long, conflicts_with_all = ["existing", "join", "members"], hide_short_help = true)]
     new: bool,
     /// Hold the cluster version, so that an upgrade can be taken back
     ///
@@ -164,19 +182,20 @@ fn peer(text: &str) -> Result<(u64, SocketAddr), String> {
 }
 
 impl StartArgs {
-    /// The advertised `HOST:PORT`, unless the host is given by its address.
-    fn name(&self, node: &Node) -> Option<String> {
-        let text = self.advertise.as_ref().filter(|text| host_of(text).parse::<IpAddr>().is_err())?;
-        let port = text.rsplit_once(':').and_then(|(_, port)| port.parse().ok()).filter(|port| *port != 0);
-        Some(format!("{}:{}", host_of(text), port.or(node.node_address().map(|bound| bound.port()))?))
+    /// The advertised `HOST:PORT` of a node that listens on `bound`, unless the host is given by its address.
+    fn name(&self, bound: SocketAddr) -> Option<String> {
+        advertise::name(self.advertise.as_deref()?, bound.port())
     }
 
-    fn network(&self) -> Result<Network, Failure> {
-        let Some(text) = &self.advertise else {
-            return Ok(Network { listen: self.node_addr, advertise: Vec::new() });
-        };
-        let advertise = resolve(text, self.node_addr.port())?;
-        Ok(Network { listen: listening(self.node_addr, advertise), advertise: vec![advertise] })
+    /// The node's network, given the address of `--advertise`.
+    fn network(&self, advertised: Option<SocketAddr>) -> Network {
+        let listen = advertised.map_or(self.node_addr, |advertised| listening(self.node_addr, advertised));
+        Network { listen, advertise: advertised.into_iter().collect() }
+    }
+
+    fn list(&self) -> Result<Option<MemberList>, Failure> {
+        let Some(secret) = &self.cluster_secret else { return Ok(None) };
+        Ok(Some(member_list(&self.members, secret)?.known_as(self.name(self.node_addr))))
     }
 
     fn budget(&self) -> MemoryBudget {
@@ -187,7 +206,7 @@ impl StartArgs {
     fn expected(&self) -> Expected {
         match () {
             () if self.new => Expected::New,
-            () if self.join.is_some() => Expected::Joining,
+            () if self.join.is_some() || !self.members.is_empty() => Expected::Joining,
             () if self.existing => Expected::Existing,
             () => Expected::Either,
         }
@@ -201,7 +220,12 @@ impl StartArgs {
             let message = format!("--max-memory must be at least {}MiB", MemoryBudget::LEAST >> 20);
             return Err(Failure::new(Exit::Usage, message));
         }
-        let mut options = NodeOptions::directory(&self.dir).with_network(self.network()?);
+        let mut options = NodeOptions::directory(&self.dir);
+        // With a list the node waits for its name, in `start_node`.
+        if self.members.is_empty() || self.advertise.is_none() {
+            let advertised = self.advertise.as_deref().map(|text| resolve(text, self.node_addr.port())).transpose()?;
+            options = options.with_network(self.network(advertised));
+        }
         let (retention, dead_node_timeout) = (self.retention, self.dead_node_timeout);
         options.cluster = ClusterSettings { retention, dead_node_timeout, ..ClusterSettings::default() };
         options.cluster.check().map_err(|error| Failure { exit: Exit::Usage, ..Failure::of_start(&error) })?;
@@ -247,46 +271,9 @@ impl StartArgs {
     }
 }
 
-/// The listening address of a node that advertises one: all interfaces of that family, unless `given` names an
-/// interface.
-fn listening(given: SocketAddr, advertised: SocketAddr) -> SocketAddr {
-    let ip = match advertised.ip() {
-        _ if !given.ip().is_loopback() && given.ip() != Ipv4Addr::UNSPECIFIED => given.ip(),
-        IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
-        IpAddr::V6(ip) if ip.is_loopback() => ip.into(),
-        IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
-    };
-    SocketAddr::new(ip, given.port())
-}
-
-/// The host name of this machine; empty if it is unknown.
-fn host_name() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
-}
-
-/// The host of `HOST[:PORT]`.
-fn host_of(text: &str) -> &str {
-    let bare = text.trim_matches(['[', ']']);
-    if bare.parse::<IpAddr>().is_ok() {
-        return bare;
-    }
-    text.rsplit_once(':').map_or(text, |(host, _)| host.trim_matches(['[', ']']))
-}
-
-fn resolve(text: &str, port: u16) -> Result<SocketAddr, Failure> {
-    let found = match text.trim_matches(['[', ']']).parse::<IpAddr>() {
-        Ok(ip) => Some(SocketAddr::new(ip, port)),
-        Err(_) => {
-            let place = if text.contains(':') { text.to_owned() } else { format!("{text}:{port}") };
-            place.to_socket_addrs().ok().and_then(|mut all| all.next())
-        }
-    };
-    found.ok_or_else(|| Failure::new(Exit::Usage, format!("--advertise {text}: no such host or address")))
-}
-
 /// Runs the node.
 pub fn run(context: &Context, args: StartArgs) -> Result<(), Failure> {
-    let options = args.options()?;
+    let (options, list) = (args.options()?, args.list()?);
     check_ports(&args, &options)?;
     check_certificate(&args)?;
     let guard = founding::check(&args.dir, args.expected())?;
@@ -310,7 +297,9 @@ pub fn run(context: &Context, args: StartArgs) -> Result<(), Failure> {
     let keeping = crate::allocator::keep_within(budget.total);
     let runtime = runtime()?;
     runtime.spawn(keeping);
-    runtime.block_on(serve(context, &args, options, guard))
+    let served = runtime.block_on(serve(context, &args, options, list.as_ref(), guard));
+    runtime.shutdown_timeout(LAST_LOOK_UP);
+    served
 }
 
 /// Fails if a port is taken, before anything is written to the directory.
@@ -346,9 +335,15 @@ fn check_certificate(args: &StartArgs) -> Result<(), Failure> {
     })
 }
 
-async fn serve(context: &Context, args: &StartArgs, options: NodeOptions, guard: Guard) -> Result<(), Failure> {
+async fn serve(
+    context: &Context,
+    args: &StartArgs,
+    options: NodeOptions,
+    list: Option<&MemberList>,
+    guard: Guard,
+) -> Result<(), Failure> {
     let mut signals = Signals::listen()?;
-    while run_node(context, args, options.clone(), guard, &mut signals).await? == End::Restart {}
+    while run_node(context, args, options.clone(), list, guard, &mut signals).await? == End::Restart {}
     Ok(())
 }
 
@@ -359,25 +354,38 @@ enum End {
     Restart,
 }
 
+/// Starts the node. With a list that may take any time, during which health checks are answered.
+async fn start_node(args: &StartArgs, mut options: NodeOptions, list: Option<&MemberList>) -> Result<Node, Failure> {
+    let starting = async {
+        if let (None, Some(text)) = (&options.network, &args.advertise) {
+            options.network = Some(args.network(Some(advertise::resolve_patiently(text, args.node_addr.port()).await)));
+        }
+        match list {
+            Some(list) => Node::start_listed(options, args.budget(), list, args.hold_version).await,
+            None if args.hold_version => Node::start_held(options, args.budget()).await,
+            None => Node::start_within(options, args.budget()).await,
+        }
+    };
+    tokio::select! {
+        started = starting => started.map_err(|error| Failure::of_start(&error)),
+        Err(failure) = args.http_addr.listen_while_starting(), if list.is_some() => Err(failure),
+    }
+}
+
 async fn run_node(
     context: &Context,
     args: &StartArgs,
     options: NodeOptions,
+    list: Option<&MemberList>,
     guard: Guard,
     signals: &mut Signals,
 ) -> Result<End, Failure> {
-    let starting = async {
-        if args.hold_version {
-            Node::start_held(options, args.budget()).await
-        } else {
-            Node::start_within(options, args.budget()).await
-        }
-    };
     let node = tokio::select! {
-        started = starting => started.map_err(|error| Failure::of_start(&error))?,
-        () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
+        started = start_node(args, options, list) => started?,
+        // A node that waits for its cluster has nothing to drain.
+        () = signals.next() => return list.map(|_| End::Drained).ok_or(Failure::told(Exit::NotDrained)),
     };
-    node.known_as(args.name(&node));
+    node.known_as(node.node_address().and_then(|bound| args.name(bound)));
     if let Some(level) = args.default_transaction_isolation {
         node.offer_default_isolation(level);
     }
@@ -517,7 +525,7 @@ async fn introduction(
         text.push_str(&format!("  nodes    {address} (QUIC, mutual TLS)\n"));
     }
     text.push_str(&format!("  data     {dir}; a commit is on the disks of a majority before it is acknowledged\n"));
-    if !node.has_valid_token().await? {
+    if args.members.is_empty() && !node.has_valid_token().await? {
         let token = node.create_join_token().await?;
         let place = match args.advertise {
             Some(_) => " --advertise HOST".to_owned(),
@@ -540,59 +548,5 @@ fn headline(args: &StartArgs, node: &Node) -> String {
         (_, true) => format!("quorate {} · new cluster \"{name}\" created, 1 node\n", env!("CARGO_PKG_VERSION")),
         (Some(_), false) => format!("joined \"{name}\" as node {number}\n"),
         (None, false) => format!("quorate {} · node {number} of cluster \"{name}\"\n", env!("CARGO_PKG_VERSION")),
-    }
-}
-
-/// SIGTERM and SIGINT, which stop the node, and SIGHUP, which closed terminals and log rotation send.
-struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
-    hangup: Signal,
-}
-
-impl Signals {
-    fn listen() -> Result<Signals, Failure> {
-        Ok(Signals {
-            terminate: signal(SignalKind::terminate())?,
-            interrupt: signal(SignalKind::interrupt())?,
-            hangup: signal(SignalKind::hangup())?,
-        })
-    }
-
-    /// Waits for a signal to stop.
-    async fn next(&mut self) {
-        loop {
-            tokio::select! {
-                _ = self.terminate.recv() => return,
-                _ = self.interrupt.recv() => return,
-                Some(()) = self.hangup.recv() => tracing::info!("SIGHUP has no effect; SIGTERM stops the node"),
-            }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn advertised_hosts_take_the_port_of_the_node() {
-        assert_eq!(resolve("10.0.0.1", 7433).unwrap().to_string(), "10.0.0.1:7433");
-        assert_eq!(resolve("10.0.0.1:9", 7433).unwrap().to_string(), "10.0.0.1:9");
-        assert_eq!(resolve("no such host", 7433).unwrap_err().exit, Exit::Usage);
-    }
-
-    #[test]
-    fn a_node_listens_in_the_family_that_it_advertises() {
-        for (given, advertised, expected) in [
-            ("127.0.0.1:1", "10.0.0.1", "0.0.0.0:1"),
-            ("127.0.0.1:1", "2001:db8::1", "[::]:1"),
-            ("0.0.0.0:1", "[2001:db8::1]", "[::]:1"),
-            ("127.0.0.1:1", "[::1]:2", "[::1]:1"),
-            ("[::]:1", "10.0.0.1", "[::]:1"),
-            ("10.0.0.2:1", "10.0.0.1", "10.0.0.2:1"),
-        ] {
-            assert_eq!(listening(given.parse().unwrap(), resolve(advertised, 1).unwrap()).to_string(), expected);
-        }
     }
 }

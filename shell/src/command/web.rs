@@ -31,6 +31,22 @@ impl std::str::FromStr for HttpAddress {
 }
 
 impl HttpAddress {
+    /// Answers health checks until the future is dropped. Ends at once if there is no port for them.
+    pub(super) async fn listen_while_starting(self) -> Result<(), Failure> {
+        match self {
+            HttpAddress::Off => {}
+            HttpAddress::At(address) => {
+                let Err(error) = HttpListener::while_starting(address).await;
+                return Err(Failure::of_start(&error).with_hint("Choose another with --http-addr."));
+            }
+            HttpAddress::Auto => {
+                let Err(error) = HttpListener::while_starting((Ipv4Addr::LOCALHOST, USUAL_PORT).into()).await;
+                tracing::debug!(%error, "there are no health checks until the node has started");
+            }
+        }
+        Ok(())
+    }
+
     pub(super) async fn listen(self, node: &Node, options: &ServerOptions) -> Result<Option<HttpListener>, Failure> {
         let local = |port| HttpListener::bind((Ipv4Addr::LOCALHOST, port).into(), node, options);
         match self {

@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use quorate_exec::cluster::no_authority;
 use quorate_net::identity::ClusterId;
 use quorate_net::join::{JoinHandler, JoinReply, JoinRequest};
+use quorate_net::secret::Reception;
 use quorate_net::token::{JoinToken, secret_hash};
 use quorate_storage::NodeId;
 use quorate_txn::TxnOptions;
@@ -148,6 +149,10 @@ impl JoinHandler for Membership {
 
     fn required(&self) -> u16 {
         self.client.version().required()
+    }
+
+    fn reception(&self) -> Option<&Reception> {
+        self.reception.get()
     }
 }
 

@@ -77,6 +77,10 @@ impl Members {
         self.0.lock().names.clone()
     }
 
+    pub(in crate::node) fn name(&self, node: NodeId) -> Option<String> {
+        self.0.lock().names.get(&node.0).cloned()
+    }
+
     pub(in crate::node) fn set_names(&self, names: Names) {
         let mut state = self.0.lock();
         state.found.retain(|node, _| names.contains_key(&node.0));

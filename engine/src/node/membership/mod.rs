@@ -13,6 +13,7 @@
 //! |---|---|
 //! | `records.rs` | those rows: nodes, join tokens, the certificate authority |
 //! | `admission.rs` | join tokens, and the admission of a node that presents one |
+//! | `forming/` | founding and joining by a list of names and a shared secret |
 //! | `members.rs` | the members as this node last read them, and the state of each |
 //! | `version.rs` | raises the cluster version during a rolling upgrade |
 //! | `hold.rs` | holds it until the upgrade is finalized |
@@ -36,11 +37,13 @@ use bytes::Bytes;
 use quorate_exec::cluster::no_authority;
 use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, NodeKey, ServerCertificate};
 use quorate_net::runtime::Runtime;
+use quorate_net::secret::Reception;
 use quorate_storage::NodeId;
 use quorate_txn::{Client, Scan, Transaction, TxnOptions};
 use records::{ClusterRecord, FormerAuthority, NodeRecord, ReleaseRecord, Standing, VersionRecord};
 use rejoin::Certificate;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock};
 
 /// Attempts of one of this module's transactions before its error is reported.
 const ATTEMPTS: u64 = 20;
@@ -73,6 +76,7 @@ macro_rules! transaction {
 
 // After the macro, which they use.
 mod admission;
+pub(super) mod forming;
 pub(super) mod hold;
 
 pub use admission::TokenStatus;
@@ -82,6 +86,8 @@ pub use admission::TokenStatus;
 pub(crate) struct Membership {
     client: Client,
     runtime: Runtime,
+    /// Set at the end of a start with a shared secret.
+    reception: Arc<OnceLock<Reception>>,
 }
 
 /// The members and settings, which every node reads periodically.
@@ -96,7 +102,7 @@ pub(crate) struct Roster {
 
 impl Membership {
     pub(crate) fn new(client: Client, runtime: Runtime) -> Membership {
-        Membership { client, runtime }
+        Membership { client, runtime, reception: Arc::default() }
     }
 
     /// Writes the first rows of a new cluster: its authority and its version, if nodes have to show certificates, and its

@@ -13,7 +13,7 @@
 //!  03 f0 'i'                   the node id that the next joiner gets (8, BE)
 //!  03 f0 's'                   a secret of the nodes (32 bytes), made when it is first needed
 //!  03 f0 't' token id (6)      TokenRecord
-//!   03 f0 'u' node id, ticket   the new id of a node that has forgotten (8 each, BE)
+//!  03 f0 'u' node id, ticket   the new id of a node that has forgotten (8 each, BE); with node id 0, of a candidate
 //!  03 f0 'v'                   VersionRecord: the cluster's version; absent, it is 1
 //!  03 f0 'r' node id (8, BE)   ReleaseRecord: what a node knows; absent, its release is 0.1.0
 //! ```
@@ -169,6 +169,11 @@ pub(crate) fn trust_span() -> Span {
 
 pub(crate) fn successor_key(node: NodeId, ticket: u64) -> Vec<u8> {
     [[CATALOG_PREFIX, CLUSTER_SPACE, b'u'].as_slice(), &node.0.to_be_bytes(), &ticket.to_be_bytes()].concat()
+}
+
+/// A candidate succeeds no node, and no node has the id 0.
+pub(crate) fn candidate_key(ticket: u64) -> Vec<u8> {
+    successor_key(NodeId(0), ticket)
 }
 
 pub(crate) fn secret_key() -> Vec<u8> {

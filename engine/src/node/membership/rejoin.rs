@@ -42,6 +42,13 @@ pub(in crate::node) struct Rejoin {
     former: Vec<NodeId>,
 }
 
+impl Rejoin {
+    /// The record of an empty directory that has joined in the place of these members.
+    pub(super) fn after(former: Vec<NodeId>) -> Rejoin {
+        Rejoin { stage: Stage::Sound, former }
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(in crate::node) enum Stage {
     #[default]

@@ -22,17 +22,7 @@ pub(in crate::node) async fn join(
     known: u16,
     runtime: &Runtime,
 ) -> Result<(NodeId, Cluster)> {
-    let advertise = addresses(network, network.listen);
-    if advertise.iter().any(|address| address.port() == 0) {
-        return Err(Error::new(SqlState::CONFIG_FILE_ERROR, "a joining node needs a fixed node address"));
-    }
-    let is_near = |address: &SocketAddr| address.ip().is_loopback() || address.ip().is_unspecified();
-    let far = token.addresses.iter().any(|text| text.parse().is_ok_and(|address| !is_near(&address)));
-    if far && advertise.iter().all(is_near) {
-        let message = format!("the other nodes cannot reach this one at {}", advertise[0]);
-        let hint = "Say where they can: start it with --advertise HOST.";
-        return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message).with_hint(hint));
-    }
+    let advertise = addresses_to_join(network, &token.addresses)?;
     let key = NodeKey::generate().map_err(membership::identity_error)?;
     let csr = key.csr_der().map_err(membership::identity_error)?;
     let (reply, required) = join::request(token, csr, advertise, known, runtime).await.map_err(join_error)?;
@@ -47,6 +37,22 @@ pub(in crate::node) async fn join(
     place.set_identity(&identity)?;
     place.set_node(NodeId(reply.node))?;
     Ok((NodeId(reply.node), cluster))
+}
+
+/// The addresses that a joining node announces, if the `members` can reach it there.
+pub(in crate::node) fn addresses_to_join(network: &Network, members: &[String]) -> Result<Vec<SocketAddr>> {
+    let advertise = addresses(network, network.listen);
+    if advertise.iter().any(|address| address.port() == 0) {
+        return Err(Error::new(SqlState::CONFIG_FILE_ERROR, "a joining node needs a fixed node address"));
+    }
+    let is_near = |address: &SocketAddr| address.ip().is_loopback() || address.ip().is_unspecified();
+    let far = members.iter().any(|text| text.parse().is_ok_and(|address| !is_near(&address)));
+    if far && advertise.iter().all(is_near) {
+        let message = format!("the other nodes cannot reach this one at {}", advertise[0]);
+        let hint = "Say where they can: start it with --advertise HOST.";
+        return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message).with_hint(hint));
+    }
+    Ok(advertise)
 }
 
 /// Creates the identity of a cluster's only node, and the authority if there is none yet. Stores the cluster's name in
@@ -69,7 +75,8 @@ pub(in crate::node) async fn found(
         None => {
             let (cluster, identity) = membership::new_cluster(node, runtime)?;
             // A joining node learns this address, and must find it again even if both nodes stop soon.
-            let node_addresses = addresses(network, network.listen).iter().map(SocketAddr::to_string).collect();
+            let node_addresses = addresses(network, network.listen).into_iter().map(|address| address.to_string());
+            let node_addresses = node_addresses.chain(place.names()?.remove(&node.0)).collect();
             let first = NodeRecord { id: node, node_addresses, sql_address: None, joined_at: runtime.wall() };
             members.found(Some(&cluster), &first).await?;
             (identity, cluster.name)

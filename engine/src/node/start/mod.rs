@@ -12,7 +12,7 @@
 //! | `simulated.rs` | starts the same node in a simulated world |
 
 pub(super) mod deferred_transport;
-mod identity;
+pub(super) mod identity;
 pub(super) mod machine;
 pub(super) mod running;
 pub(super) mod simulated;
@@ -25,6 +25,7 @@ use super::dispatch::Dispatch;
 use super::faults::Faults;
 use super::health::prober::Prober;
 use super::leases::{self, Sink};
+use super::membership::forming::{self, MemberList};
 use super::membership::gate::Gate;
 use super::membership::members::Members;
 use super::membership::records::NodeRecord;
@@ -147,6 +148,7 @@ pub(super) async fn start_release(
     budget: MemoryBudget,
     release: u16,
     holds: bool,
+    list: Option<&MemberList>,
     runtime: Runtime,
 ) -> Result<Node> {
     budget.check()?;
@@ -160,6 +162,11 @@ pub(super) async fn start_release(
     let opened = storage::open(options.storage.clone(), Purpose::Node, release, budget, &runtime).await?;
     if holds {
         opened.place.withhold(release)?;
+    }
+    let listened = opened.place.cluster()?.listened;
+    options.network = options.network.map(|network| network.settled(listened));
+    if options.join.is_none() {
+        forming::prepare(list, options.network.as_ref(), &opened.place, release, &runtime).await?;
     }
     let (mut known, cluster) = (opened.place.node()?, opened.place.cluster()?);
     if known.is_none() {
@@ -176,7 +183,6 @@ pub(super) async fn start_release(
             return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message).with_hint(hint));
         }
     }
-    options.network = options.network.map(|network| network.settled(cluster.listened));
     let (id, cluster) = match (&options.join, known) {
         (_, Some(id)) => (id, cluster),
         // Any members noted here belong to a cluster that the node failed to join.
@@ -221,6 +227,7 @@ pub(super) async fn start_release(
     let scratch = node.gateway.client.scratch().cloned();
     let quota = if scratch.is_some() { super::options::QUERY_DISK } else { budget.queries };
     node.gateway.memory.spill_to(quorate_storage::spill::SpillArea::new(scratch, quota));
+    forming::complete(list, &node).await?;
     Ok(node)
 }
 
@@ -565,7 +572,7 @@ pub(super) fn lone_range(id: RangeId, span: Span, generation: u64, node: NodeId)
     RangeDescriptor { id, span, generation, conf_ver: 1, replicas, next_replica: ReplicaId(2) }
 }
 
-fn no_network() -> Error {
+pub(super) fn no_network() -> Error {
     Error::new(SqlState::CONFIG_FILE_ERROR, "a node that joins a cluster needs a network")
 }
 
@@ -573,7 +580,7 @@ fn thread_error(error: std::io::Error) -> Error {
     Error::new(SqlState::SYSTEM_ERROR, format!("cannot start a thread: {error}"))
 }
 
-fn network_error(address: SocketAddr, error: &NetError) -> Error {
+pub(super) fn network_error(address: SocketAddr, error: &NetError) -> Error {
     let cause = std::error::Error::source(error).map(|cause| format!(": {cause}")).unwrap_or_default();
     Error::new(SqlState::CONNECTION_FAILURE, format!("{error}{cause}"))
         .with_hint(format!("Another process may use {address}; choose another one with --node-addr 127.0.0.1:0"))

@@ -9,11 +9,13 @@
 //!   DIR/cluster-settings  the settings of the cluster as last read, if any are set
 //!   DIR/epoch      [`Epoch`], once a recovery has used the directory
 //!   DIR/rejoin     [`Rejoin`], once the node has lost data that it had acknowledged
+//!   DIR/candidacy  [`Candidacy`], if the directory was empty at a start with a list of members
 //! ```
 
 use super::FIRST_NODE;
 use crate::error::{Error, Result, SqlState};
 use crate::node::MemoryBudget;
+use crate::node::membership::forming::Candidacy;
 use crate::node::membership::recover::Epoch;
 use crate::node::membership::rejoin::{self, Rejoin, Stage};
 use crate::node::membership::version::Noted;
@@ -38,6 +40,7 @@ const SETTINGS_FILE: &str = "cluster-settings";
 const NAMES_FILE: &str = "cluster-names";
 const EPOCH_FILE: &str = "epoch";
 const REJOIN_FILE: &str = "rejoin";
+const CANDIDACY_FILE: &str = "candidacy";
 const HOLD_FILE: &str = "version-hold";
 const VERSION_FILE: &str = "cluster-version";
 
@@ -383,6 +386,24 @@ impl NodeHome {
             NodeHome::Memory(memory) => memory.facts.lock().rejoin = rejoin.clone(),
             NodeHome::Directory(directory) => {
                 directory.store(REJOIN_FILE, &codec::encode(rejoin)).map_err(storage_error)?
+            }
+        }
+        Ok(())
+    }
+
+    /// The ticket and the consent of a node that has waited for its cluster.
+    pub(in crate::node) fn candidacy(&self) -> Result<Option<Candidacy>> {
+        match self {
+            NodeHome::Memory(memory) => Ok(memory.facts.lock().candidacy.clone()),
+            NodeHome::Directory(directory) => load(directory, CANDIDACY_FILE),
+        }
+    }
+
+    pub(in crate::node) fn set_candidacy(&self, candidacy: &Candidacy) -> Result<()> {
+        match self {
+            NodeHome::Memory(memory) => memory.facts.lock().candidacy = Some(candidacy.clone()),
+            NodeHome::Directory(directory) => {
+                directory.store(CANDIDACY_FILE, &codec::encode(candidacy)).map_err(storage_error)?;
             }
         }
         Ok(())

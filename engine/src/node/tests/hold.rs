@@ -8,7 +8,7 @@ use quorate_net::runtime::Runtime;
 use quorate_storage::version::NEWEST;
 
 async fn start(options: &NodeOptions, release: u16, holds: bool) -> Result<Node> {
-    start_release(options.clone(), MemoryBudget::of_machine(), release, holds, Runtime::real()).await
+    start_release(options.clone(), MemoryBudget::of_machine(), release, holds, None, Runtime::real()).await
 }
 
 /// Stops a node once it has looked at the version often enough to raise it, and returns the version that it requires.

@@ -15,6 +15,7 @@ async fn upgraded(directory: &Path, version: u16, script: &str) -> Node {
         crate::node::MemoryBudget::of_machine(),
         version,
         false,
+        None,
         Runtime::real(),
     )
     .await
@@ -75,7 +76,7 @@ async fn texts_of_version_4_keep_the_names_that_built_ins_take() {
 async fn version_4_stores_no_text_that_its_nodes_cannot_bind() {
     let directory = tempfile::tempdir().unwrap();
     let (options, memory) = (NodeOptions::directory(directory.path()), crate::node::MemoryBudget::of_machine());
-    let node = start_release(options, memory, 4, false, Runtime::real()).await.unwrap();
+    let node = start_release(options, memory, 4, false, None, Runtime::real()).await.unwrap();
     let db = node.db();
     db.batch("CREATE EXTENSION pgcrypto; CREATE TABLE t (n int, money text CHECK (lower(money) <> ''))").await.unwrap();
     for sql in [

@@ -175,8 +175,11 @@ impl Inner {
         let (Some(transport), Some(mut addresses)) = (&self.running.transport, self.members.places(node)) else {
             return;
         };
-        // A node that rejoins shares its address with its other id for a moment.
-        addresses.retain(|address| !self.advertised.contains(&address.to_string()));
+        // A node that rejoins shares its address with its other id for a moment. A member with another name is dialled
+        // anyway: this node's own name may have led to its former address, which that member has now.
+        if self.members.name(node).is_none_or(|name| Some(name) == *self.own_name.lock()) {
+            addresses.retain(|address| !self.advertised.contains(&address.to_string()));
+        }
         transport.set_peer(PeerId(node.0), addresses);
     }
 

@@ -2,13 +2,16 @@
 //! one node, except those that must work without a quorum.
 //!
 //! `health.rs` is `status`, `top.rs` is `top`; `leave.rs` drains, decommissions and removes; `outage.rs` answers
-//! without a quorum; `recover.rs` recovers from its loss.
+//! without a quorum; `recover.rs` recovers from its loss; `init.rs` forms a cluster from a list.
 
 mod health;
+mod init;
 mod leave;
 pub(super) mod outage;
 mod recover;
 mod top;
+
+pub(super) use init::member_list;
 
 use super::sql::Opened;
 use super::{Context, runtime};
@@ -64,6 +67,13 @@ pub struct ClusterArgs {
 enum Command {
     #[command(flatten)]
     Ask(What),
+    /// Print a new secret for --cluster-secret
+    #[command(before_help = init::SECRET_EXAMPLES)]
+    Secret,
+    /// Form a cluster of the nodes that were started with --members
+    ///
+    /// Every listed node must be up and empty. If one is in a cluster already, nothing is changed and the exit code is 0.
+    Init(init::InitArgs),
     /// After a majority is lost for good: make a stopped node a cluster of its own
     Recover(recover::RecoverArgs),
 }
@@ -193,6 +203,8 @@ fn literal(text: &str) -> String {
 pub fn run(context: &Context, args: ClusterArgs) -> Result<(), Failure> {
     let what = match args.command {
         Command::Ask(what) => what,
+        Command::Secret => return init::print_secret(),
+        Command::Init(args) => return init::run(context, &args),
         Command::Recover(args) => return recover::run(&args),
     };
     let query = what.query();

@@ -1,0 +1,252 @@
+//! A cluster from one configuration: a list of names, and a secret ([`quorate_net::secret`]).
+//!
+//! An empty node is a *candidate*. It asks the listed nodes again and again, and joins as soon as one is a member. Only an
+//! `init` creates a cluster:
+//!
+//! ```text
+//!   1 survey    every listed node is a candidate with this list, and tells its ticket
+//!   2 consent   every listed node notes durably that the first one's ticket may found a cluster, and no other
+//!   3 found     the node with that ticket notes that it founds the cluster, and starts as node 1
+//! ```
+//! A ticket is a random number that names an empty directory, so an emptied node has another. Steps 2 and 3 name the ticket
+//! that the survey saw, and a late message does nothing to a later directory. All inits of one list choose the same founder,
+//! so they do not compete, and an interrupted one is simply run again.
+//!
+//! A majority's consent would not do: A and B found a cluster, A loses its disk, A and C found another. Nor is a consent
+//! ever taken back: a founder that is silent, or has lost its disk, may have admitted nodes that are not listed.
+//!
+//! | file | job |
+//! |---|---|
+//! | `messages.rs` | requests and answers |
+//! | `candidate.rs` | an empty node: its consent, and its search for a member |
+//! | `init.rs` | the three steps |
+//! | `member.rs` | a member: its answers, and the admission of candidates |
+//!
+//! Invariant: a second cluster needs a moment at which every listed node has lost all that it knew of the first.
+//! Invariant: the founder admits no node and serves no client before `root` has the password of the `init`.
+
+mod candidate;
+mod init;
+mod member;
+mod messages;
+
+pub(in crate::node) use candidate::Candidacy;
+pub use init::Formed;
+
+use crate::error::{Error, Result, SqlState};
+use crate::node::start::storage::NodeHome;
+use crate::node::start::{FIRST_NODE, identity, network_error, no_network};
+use crate::node::{Network, Node};
+use candidate::{Applicant, Inbox};
+use futures::future::join_all;
+use messages::{Answer, Request};
+use quorate_net::Runtime;
+use quorate_net::secret::{Caller, Lobby, Reception, SecretCaller, SecretFile};
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The port of a listed node that names none.
+const USUAL_PORT: u16 = 7433;
+/// Maximum nodes in a list.
+const LONGEST_LIST: usize = 100;
+/// The pause between two surveys.
+const PAUSE: Duration = Duration::from_millis(500);
+/// The time limit of a request that needs no transaction.
+const ASKING: Duration = Duration::from_secs(5);
+
+/// The configuration that all nodes of a cluster share: the names of some of them, and a file of secrets.
+///
+/// ```no_run
+/// # async fn example() -> quorate::Result<()> {
+/// use quorate::node::MemberList;
+/// let list = MemberList::new(["db1", "db2", "db3"], "/etc/quorate/secret")?;
+/// list.init(Some("password of root"), std::time::Duration::from_secs(300), &|obstacles| println!("{obstacles}")).await?;
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Clone, Debug)]
+pub struct MemberList {
+    /// Sorted, and each as `HOST:PORT`.
+    names: Vec<String>,
+    secrets: SecretFile,
+    own_name: Option<String>,
+}
+
+impl MemberList {
+    /// The list of these nodes, each `HOST` or `HOST:PORT`. Their order does not matter.
+    ///
+    /// # Errors
+    /// A name is malformed, or the file cannot be used.
+    pub fn new(names: impl IntoIterator<Item: AsRef<str>>, secret_file: impl Into<PathBuf>) -> Result<MemberList> {
+        let names = names.into_iter().map(|name| canonical(name.as_ref())).collect::<Result<BTreeSet<_>>>()?;
+        if !(1..=LONGEST_LIST).contains(&names.len()) {
+            return Err(misconfigured(format!("a list of members has 1 to {LONGEST_LIST} names")));
+        }
+        let secrets = SecretFile::open(secret_file).map_err(|error| {
+            misconfigured(error.to_string())
+                .with_hint("It holds one secret a line; `quorate cluster secret` prints one.")
+        })?;
+        Ok(MemberList { names: names.into_iter().collect(), secrets, own_name: None })
+    }
+
+    /// A new random secret, as a line for the file.
+    #[must_use]
+    pub fn new_secret() -> String {
+        SecretFile::draw(&Runtime::real())
+    }
+
+    /// Sets the name of [`Node::known_as`] before the node joins. It takes the place of an earlier member with that name.
+    #[must_use]
+    pub fn known_as(self, own_name: Option<String>) -> MemberList {
+        MemberList { own_name, ..self }
+    }
+
+    /// Creates the cluster unless it exists, and waits until all listed nodes have joined it and hold its replicas. `report`
+    /// is told what it waits for, whenever that changes.
+    ///
+    /// # Errors
+    /// 57014 if something is still in the way after `wait`; 55000 if the listed nodes are in different clusters.
+    #[crate::boxed]
+    pub async fn init(
+        &self,
+        root_password: Option<&str>,
+        wait: Duration,
+        report: &(dyn Fn(&str) + Sync),
+    ) -> Result<Formed> {
+        self.forming(&Runtime::real()).init(root_password, wait, report).await
+    }
+
+    fn forming(&self, runtime: &Runtime) -> Forming {
+        let caller = Arc::new(SecretCaller::new(self.secrets.clone(), runtime.clone()));
+        Forming::new(self.names.clone(), caller, runtime.clone())
+    }
+}
+
+/// `HOST:PORT` in one spelling, so that lists can be compared.
+fn canonical(text: &str) -> Result<String> {
+    let text = text.trim();
+    let address = text.trim_matches(['[', ']']).parse().map(|ip: IpAddr| SocketAddr::new(ip, USUAL_PORT));
+    let (host, port) = text.split_once(':').map_or((text, Some(USUAL_PORT)), |(host, port)| (host, port.parse().ok()));
+    let is_host = (1..=253).contains(&host.len())
+        && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
+    match (address.or_else(|_| text.parse()), port) {
+        (Ok(address), _) if address.port() != 0 => Ok(address.to_string()),
+        (Err(_), Some(port @ 1..)) if is_host => Ok(format!("{}:{port}", host.to_ascii_lowercase())),
+        _ => Err(misconfigured(format!("the member \"{text}\" is not of the form HOST or HOST:PORT"))),
+    }
+}
+
+fn misconfigured(message: impl Into<String>) -> Error {
+    Error::new(SqlState::CONFIG_FILE_ERROR, message.into())
+}
+
+/// The protocol for one list, over a real or a simulated network.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct Forming {
+    names: Vec<String>,
+    caller: Arc<dyn Caller>,
+    runtime: Runtime,
+}
+
+/// The answer of a listed node, or the reason why there is none, as words that follow its name.
+type Heard = std::result::Result<Answer, String>;
+
+impl Forming {
+    /// `names` are sorted.
+    #[must_use]
+    pub fn new(names: Vec<String>, caller: Arc<dyn Caller>, runtime: Runtime) -> Forming {
+        Forming { names, caller, runtime }
+    }
+
+    async fn ask(&self, name: &str, request: &Request, deadline: Duration) -> Heard {
+        let answer = self.caller.call(name, messages::encode(request), deadline).await;
+        match messages::decode(&answer.map_err(|error| error.to_string())?) {
+            Some(Answer::Refused(reason)) => Err(format!("refuses: {reason}")),
+            answer => answer.ok_or_else(|| "gives an answer that cannot be read".to_owned()),
+        }
+    }
+
+    /// The status of each listed node.
+    async fn survey(&self) -> Vec<(&str, Heard)> {
+        let answers = join_all(self.names.iter().map(|name| self.ask(name, &Request::Status, ASKING))).await;
+        self.names.iter().map(String::as_str).zip(answers).collect()
+    }
+}
+
+/// The first step of a start without a token. With a list, an empty node waits here until it has joined a cluster or is to found one.
+#[crate::boxed]
+pub(in crate::node) async fn prepare(
+    list: Option<&MemberList>,
+    network: Option<&Network>,
+    place: &NodeHome,
+    release: u16,
+    runtime: &Runtime,
+) -> Result<()> {
+    if list.is_none() && network.is_none() {
+        return Ok(());
+    }
+    let (candidacy, node, identity) = (place.candidacy()?, place.node()?, place.identity()?);
+    let is_member = identity.as_ref().is_some_and(|identity| node.is_some() || identity.node() != FIRST_NODE.0);
+    if is_member || candidacy.as_ref().is_some_and(Candidacy::founds) {
+        return Ok(());
+    }
+    let Some(list) = list else {
+        if candidacy.as_ref().is_some_and(Candidacy::consents) {
+            let hint = "Start it with --members and --cluster-secret, or empty it.";
+            return Err(misconfigured("the data directory waits for the cluster of an init").with_hint(hint));
+        }
+        return Ok(());
+    };
+    if node.is_some() || identity.is_some() {
+        let hint = "Use an empty directory, or start this one once without --members to make it a cluster.";
+        return Err(misconfigured("the data directory holds a database that is in no cluster").with_hint(hint));
+    }
+    let network = network.ok_or_else(no_network)?;
+    let addresses = identity::addresses_to_join(network, &list.names)?;
+    let applicant = Applicant { addresses, name: list.own_name.clone(), known: release };
+    let (inbox, responder) = Inbox::new();
+    let lobby = Lobby::bind(network.listen, Reception::new(list.secrets.clone(), responder), runtime.clone());
+    let lobby = lobby.map_err(|error| network_error(network.listen, &error))?;
+    let outcome = list.forming(runtime).wait(place, inbox, &applicant).await;
+    lobby.close().await;
+    outcome
+}
+
+/// The last step of a start: the founder gives `root` its password, and a node with a list begins to admit candidates.
+#[crate::boxed]
+pub(in crate::node) async fn complete(list: Option<&MemberList>, node: &Node) -> Result<()> {
+    if node.inner.running.transport.is_none() {
+        return Ok(());
+    }
+    let responder = member::responder(node, list.map_or(0, |list| list.names.len())).await?;
+    if let Some(list) = list {
+        node.inner.membership.reception.get_or_init(|| Reception::new(list.secrets.clone(), responder));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_have_one_spelling() {
+        for (given, spelled) in [
+            (" DB-1.example ", "db-1.example:7433"),
+            ("db_1:09", "db_1:9"),
+            ("10.0.0.1", "10.0.0.1:7433"),
+            ("2001:DB8:0::1", "[2001:db8::1]:7433"),
+            ("[::1]", "[::1]:7433"),
+            ("[::1]:9", "[::1]:9"),
+        ] {
+            assert_eq!(canonical(given).unwrap(), spelled);
+        }
+        for wrong in ["", ":9", "db:", "db:0", "10.0.0.1:0", "db:x", "a b", "db:65536"] {
+            assert!(canonical(wrong).is_err(), "{wrong}");
+        }
+    }
+}
