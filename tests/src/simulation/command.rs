@@ -7,6 +7,7 @@ use crate::seeds::Seeds;
 use crate::simulation::accounts::Demand;
 use crate::simulation::capacity::{Comparison, Trial};
 use crate::simulation::fault::{Fault, Kind};
+use crate::simulation::forming::{self, Script};
 use crate::simulation::{Finder, Mutation, Pin, Plan, Report, mutations, run, scale};
 use crate::workload;
 use clap::Parser;
@@ -79,6 +80,10 @@ struct Arguments {
     /// first seed: reads, updates, plain or partitioned.
     #[arg(long, value_name = "WORKLOAD", conflicts_with = "scale", value_parser = scaled_workload)]
     capacity: Option<Workload>,
+    /// Instead of workloads and faults: empty machines form a cluster from a list and a secret, amid racing inits, cuts,
+    /// crashes and lost disks.
+    #[arg(long, conflicts_with_all = ["scale", "capacity", "pin", "workload", "faults", "nodes"])]
+    forming: bool,
     /// With --capacity: the numbers of nodes. The others are compared with the first.
     #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = "3,9", value_parser = clap::value_parser!(u8).range(1..))]
     sizes: Vec<u8>,
@@ -161,7 +166,9 @@ pub fn main() -> ExitCode {
             ExitCode::FAILURE
         }
         (Some((plan, _)), false) => {
-            if !arguments.keep_going {
+            if arguments.forming {
+                eprintln!("see it again: target/release/simulate --forming --seeds {} --trace", plan.seed);
+            } else if !arguments.keep_going {
                 shrink(plan, &arguments);
             }
             ExitCode::FAILURE
@@ -319,7 +326,8 @@ fn runs(work: &Work, arguments: &Arguments, clock: &Runtime) {
         let next = work.plans.lock().unwrap_or_else(std::sync::PoisonError::into_inner).next();
         let Some(plan) = &next else { return };
         let began = clock.now();
-        let report = match run(plan) {
+        let played = if arguments.forming { forming::play(&Script::of(plan.seed), plan) } else { run(plan) };
+        let report = match played {
             Ok(report) => report,
             Err(error) => Report { violations: vec![format!("no runtime: {error}")], ..Report::default() },
         };
@@ -348,7 +356,7 @@ fn tell(plan: &Plan, report: &Report, real: Duration, arguments: &Arguments) {
         true => "ok",
         false => "VIOLATION",
     };
-    let (seed, workload, hash) = (plan.seed, plan.workload, report.hash);
+    let (seed, workload, hash) = (plan.seed, if arguments.forming { "forming" } else { plan.workload }, report.hash);
     let (virtual_s, real_s) = (report.virtual_time.as_secs_f64(), real.as_secs_f64());
     let mut out = std::io::stdout().lock();
     // If the output is closed, the exit code still gives the result.

@@ -25,6 +25,7 @@
 //!   scale    a world of many nodes and ranges that has to come to rest
 //!     accounts   clients on all its nodes, and what each node pays for them
 //!   capacity the workloads of `bench scale` on clusters of several sizes, which place their ranges by themselves
+//!   forming  machines that become one cluster by a list of names and a secret
 //!   command  the program `simulate`
 //! ```
 //! The nodes are the code that ships, from the SQL session to log and engine. Only what stands below the seams is
@@ -39,6 +40,7 @@ pub mod command;
 mod disk;
 pub mod fault;
 mod forgetting;
+pub mod forming;
 mod geography;
 pub mod grey;
 mod ledger;

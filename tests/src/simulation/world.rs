@@ -117,14 +117,29 @@ impl World {
     /// # Errors
     /// As [`World::form`].
     pub async fn form_of(plan: &Plan, release: u16) -> Result<Arc<World>, String> {
-        let Plan { seed, nodes, tells, .. } = *plan;
+        let (world, nodes) = (World::unformed(plan), plan.nodes);
+        world.clone().add(release).await?;
+        for _ in 1..nodes {
+            let first = world.running(0).ok_or("node 1 is down")?.0;
+            let id = first.enrol().await.map_err(|error| error.to_string())?;
+            if id != world.clone().add(release).await? {
+                return Err("node ids are not given out in order".to_owned());
+            }
+        }
+        world.wait_replicated(if nodes < REPLICATION_FACTOR { 1 } else { REPLICATION_FACTOR }).await?;
+        Ok(world)
+    }
+
+    /// The world of a plan, without nodes.
+    pub(super) fn unformed(plan: &Plan) -> Arc<World> {
+        let Plan { seed, tells, .. } = *plan;
         invariant::watch();
         let storms = plan.faults.iter().any(|fault| fault.kind == Kind::SplitStorm);
         let trace = Trace::new(tells);
         let observer = Arc::new(ClusterObserver::new(trace.clone()));
         let message_observer = Arc::new(MessageObserver::new(observer.clone()));
         let network = Network::new(seed ^ 0x006e_6574, trace.clone(), message_observer.clone());
-        let world = Arc::new(World {
+        Arc::new(World {
             seed,
             settings: settings(plan),
             streams: Streams::new(seed ^ 0x0074_6370, network.clone(), trace.clone(), !plan.faults.is_empty()),
@@ -143,17 +158,7 @@ impl World {
             doomed: OnceLock::new(),
             rotted: Mutex::default(),
             findings: Mutex::default(),
-        });
-        world.clone().add(release).await?;
-        for _ in 1..nodes {
-            let first = world.running(0).ok_or("node 1 is down")?.0;
-            let id = first.enrol().await.map_err(|error| error.to_string())?;
-            if id != world.clone().add(release).await? {
-                return Err("node ids are not given out in order".to_owned());
-            }
-        }
-        world.wait_replicated(if nodes < REPLICATION_FACTOR { 1 } else { REPLICATION_FACTOR }).await?;
-        Ok(world)
+        })
     }
 
     /// Starts the nodes up to `id`, which were enrolled.
@@ -226,17 +231,26 @@ impl World {
 
     /// Adds a place and starts its node; its id.
     async fn add(self: Arc<World>, release: u16) -> Result<u64, String> {
-        let at = {
-            let mut places = self.places.lock();
-            let at = places.len();
-            let node = at as u64 + 1;
-            let disk = Disk::new(node, self.seed ^ node << 32, self.observer.clone());
-            self.message_observer.joins(disk.clone());
-            places.push(NodeSlot { disk, files: Arc::default(), release, lives: 0, life: None, turn: Arc::default() });
-            at
-        };
+        let at = self.add_place(release);
         self.start(at).await?;
         Ok(at as u64 + 1)
+    }
+
+    fn add_place(&self, release: u16) -> usize {
+        let mut places = self.places.lock();
+        let node = places.len() as u64 + 1;
+        let disk = Disk::new(node, self.seed ^ node << 32, self.observer.clone());
+        self.message_observer.joins(disk.clone());
+        places.push(NodeSlot { disk, files: Arc::default(), release, lives: 0, life: None, turn: Arc::default() });
+        places.len() - 1
+    }
+
+    /// Gives the place of the node `id` these small files, and starts no node.
+    pub(super) fn install(&self, id: u64, files: Arc<MemoryStorage>) {
+        while (self.len() as u64) < id {
+            self.add_place(NEWEST);
+        }
+        self.places.lock()[id as usize - 1].files = files;
     }
 
     /// Starts the node at `at`, if it is down.

@@ -4,6 +4,7 @@
 
 mod capacity;
 mod drain;
+mod forming;
 mod grey;
 mod placement;
 mod planted;

@@ -34,6 +34,21 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: Finder::Test("finalizing_by_a_stale_row_is_noticed"),
     },
     Mutation {
+        name: "majority-consents",
+        what: "an init founds a cluster with the consent of a majority of the listed nodes",
+        finder: Finder::Test("the_consent_of_a_majority_is_noticed"),
+    },
+    Mutation {
+        name: "consent-not-durable",
+        what: "a node that restarts has forgotten its consent to a founder",
+        finder: Finder::Test("a_consent_that_a_crash_takes_back_is_noticed"),
+    },
+    Mutation {
+        name: "lists-not-compared",
+        what: "an init takes the consent of a node that has another list of members",
+        finder: Finder::Test("an_init_with_another_list_is_noticed"),
+    },
+    Mutation {
         name: "cut-through-writes",
         what: "a busy range is cut between the keys that its transactions write together",
         finder: Finder::Test("a_cut_through_writes_is_noticed"),
