@@ -82,6 +82,7 @@ kinds! {
         EnableRowSecurity => Made(&["ALTER TABLE % ENABLE ROW LEVEL SECURITY"]),
         ForceRowSecurity => Made(&["ALTER TABLE % FORCE ROW LEVEL SECURITY"]),
         SetReplicaIdentity => Made(&["ALTER TABLE % REPLICA IDENTITY"]),
+        SetStamps => Excused("PostgreSQL has no option `xmin`; `row_stamps.sql` covers it"),
         AddColumn => Made(&["ALTER TABLE % ADD COLUMN"]),
         DropColumn => Made(&["ALTER TABLE % DROP COLUMN"]),
         AddPrimaryKey => Made(&["ALTER TABLE % ADD PRIMARY KEY"]),
