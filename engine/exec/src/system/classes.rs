@@ -3,7 +3,7 @@
 use super::{HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, statistics, text, user_views};
 use crate::function::{acl_value, kept_default, partition};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::row_stamp::XMIN;
+use quorate_planner::catalog::row_stamp::{STAMP_COLUMN, XMIN};
 use quorate_planner::catalog::{
     CatalogView, Column, ColumnId, FIRST_USER_OID, Identity, IndexMethod, Persistence, Relation, SchemaId, Table, View,
     system,
@@ -191,9 +191,12 @@ fn classes(rows: &mut Rows<'_>) {
     }
 }
 
+/// The `attnum` of `xmin` in PostgreSQL.
+const XMIN_NUMBER: i16 = -2;
+
 /// The number of a column in `pg_attribute`.
 pub fn number(id: ColumnId) -> i16 {
-    i16::try_from(id.0).unwrap_or(i16::MAX)
+    if id == STAMP_COLUMN { XMIN_NUMBER } else { i16::try_from(id.0).unwrap_or(i16::MAX) }
 }
 
 /// The columns by number; `None` for those that were dropped: their numbers are not given again.

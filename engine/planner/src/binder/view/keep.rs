@@ -13,6 +13,7 @@ use super::with_query;
 use crate::binder::deparse::view::name_of_item;
 use crate::binder::query::refuse::Alias;
 use crate::binder::stored::notes::{Notes, enclosed_stars, implicit_alias, plain_operators};
+use crate::catalog::row_stamp::STAMP_COLUMN;
 use crate::catalog::spelling::Edits;
 use crate::catalog::stored::{Name, NameRef, Source};
 use crate::catalog::{ColumnId, Stored, Table, TableId, quote_ident};
@@ -140,9 +141,11 @@ impl<'a> Binder<'a> {
         let mut notes = self.notes.borrow_mut();
         let (Some(notes), Some(table)) = (notes.as_mut(), scope.tables.first()) else { return };
         let id_of = |column: &ScopeColumn| Some(self.facts.get(&column.col.id)?.origin?.1);
-        let shown = || table.columns.iter().filter(|column| !column.hidden);
-        let columns = shown().filter_map(|column| Some((id_of(column)?, column.name.clone()))).collect();
-        let cols = shown().filter_map(|column| Some((column.col.id, id_of(column)?))).collect();
+        let shown = table.columns.iter().filter(|column| !column.hidden);
+        let columns = shown.filter_map(|column| Some((id_of(column)?, column.name.clone()))).collect();
+        // A query that reads `xmin` depends on it, as on any other column.
+        let readable = table.columns.iter().filter(|column| !column.hidden || id_of(column) == Some(STAMP_COLUMN));
+        let cols = readable.filter_map(|column| Some((column.col.id, id_of(column)?))).collect();
         let (alias, schema) = (table.alias.clone(), table.schema.clone());
         notes.sources.push((
             name_span(name),
