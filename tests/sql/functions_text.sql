@@ -182,7 +182,6 @@ HINT: No function matches the given name and argument types. You might need to a
 SELECT xpath('/a', '<a/>')
 ----
 ERROR 0A000: function xpath is not supported
-POSITION: 8
 HINT: The page "Functions" of the manual lists the functions that exist.
 ---- PostgreSQL
 xpath  [143]

@@ -316,7 +316,7 @@ SET work_mem = '8MB'; SELECT name, setting, unit, vartype, context, source, min_
 ----
 SET
 name | setting | unit | vartype | context | source | min_val | max_val | boot_val | reset_val
-server_version_num | 150013 | NULL | string | internal | default | NULL | NULL | 150013 | 150013
+server_version_num | 150013 | NULL | integer | internal | default | 150013 | 150013 | 150013 | 150013
 work_mem | 8192 | kB | integer | user | session | 64 | 2147483647 | 4096 | 4096
 SELECT 2
 

@@ -3,5 +3,6 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
 mod aggregate;
+mod refused;
 mod regexes;
 mod series;

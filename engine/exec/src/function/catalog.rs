@@ -342,19 +342,22 @@ fn view_definition(call: &Call<'_>) -> Result<Value> {
         }
         None => Some(oid(call, 0)),
     };
-    Ok(id.and_then(|id| query_of(call, catalog(call).table(TableId(id))?)).map_or(Value::Null, text_value))
+    Ok(id.and_then(|id| query_of(call, id)).map_or(Value::Null, text_value))
 }
 
 /// The query of a view. A width of lines as the second argument implies the pretty style.
-fn query_of(call: &Call<'_>, table: &Table) -> Option<String> {
+fn query_of(call: &Call<'_>, id: u32) -> Option<String> {
+    if let Some(table) = system::by_oid(id) {
+        return table.is_view.then(|| user_views::system_query(&table));
+    }
+    let table = catalog(call).table(TableId(id))?;
     let pretty = call.given(1).is_some_and(|value| value.as_bool() != Some(false));
     view_text(catalog(call), &call.env.facts.search_path, &call.env.types, table, pretty)
 }
 
 /// The rule that holds the query of a view.
 fn rule_definition(call: &Call<'_>) -> Option<String> {
-    let table = catalog(call).table(TableId(oid(call, 0)))?;
-    let query = query_of(call, table)?;
-    let name = quorate_planner::catalog::names::spelled_name(catalog(call), None, ObjectKind::Relation, table.id.0)?;
+    let query = query_of(call, oid(call, 0))?;
+    let name = quorate_planner::catalog::names::spelled_name(catalog(call), None, ObjectKind::Relation, oid(call, 0))?;
     Some(format!("CREATE RULE \"{}\" AS\n    ON SELECT TO {name} DO INSTEAD {query}", user_views::RULE))
 }

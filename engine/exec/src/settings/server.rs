@@ -62,7 +62,7 @@ pub(super) const FACTS: &[Definition] = &[
     on("remove_temp_files_after_crash", "Spilled rows do not outlive their node.").set_at(Reload),
     report("server_encoding", "UTF8", Kind::Text, "Shows the server (database) character set encoding.").set_at(Build),
     report("server_version", SERVER_VERSION, Kind::Text, "Shows the server version.").set_at(Build),
-    int("server_version_num", "150013", COUNT, "Shows the server version as an integer.").set_at(Build),
+    int("server_version_num", "150013", (150_013, 150_013), "Shows the server version as an integer.").set_at(Build),
     size("shared_buffers", "0", COUNT, Unit::Blocks, "Shows the size of the node's cache of blocks.").set_at(Start),
     text("shared_preload_libraries", "pg_stat_statements", "Statements are always counted.").set_at(Start),
     off("ssl", "Enables SSL connections.").set_at(Reload),

@@ -9,7 +9,7 @@ use quorate_planner::binder::{updatable_columns, view_origins, view_text};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::stored::Source;
 use quorate_planner::catalog::trigger::Events;
-use quorate_planner::catalog::{CheckOption, Relation, Table, View};
+use quorate_planner::catalog::{CheckOption, Relation, Table, View, VirtualTable, quote_ident, system};
 use quorate_types::{Array, Type, Value};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,7 +34,29 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
             row(rows, table, view);
         }
     }
+    if matches!(rows.name(), "pg_views" | "pg_rewrite") {
+        let system = rows.asked.relations(rows.env).system;
+        system.iter().filter(|table| table.is_view).for_each(|view| of_system(rows, view));
+    }
     true
+}
+
+/// The query that stands for a system view, which has none. Tools cannot open a view without one.
+pub fn system_query(view: &VirtualTable) -> String {
+    let columns = Vec::from_iter(view.columns.iter().map(|(name, _)| quote_ident(name))).join(",\n    ");
+    format!(" SELECT {columns}\n   FROM {}.{};", system::schema_name(view.schema).unwrap_or_default(), view.name)
+}
+
+fn of_system(rows: &mut Rows<'_>, view: &VirtualTable) {
+    if rows.name() == "pg_rewrite" {
+        return rule_row(rows, view.oid, Value::Null);
+    }
+    rows.push([
+        ("schemaname", text(schema_name(rows.env, view.schema))),
+        ("viewname", text(view.name)),
+        ("viewowner", rights::owner_name(rows, ObjectClass::Table, view.oid)),
+        ("definition", rows.if_wanted("definition", || text(system_query(view)))),
+    ]);
 }
 
 /// `pg_class.relkind`.
@@ -96,15 +118,20 @@ fn materialized(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
 }
 
 fn rule(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+    let action = rows.if_wanted("ev_action", || query_tree(rows.env, view));
+    rule_row(rows, table.id.0, action);
+}
+
+fn rule_row(rows: &mut Rows<'_>, view: u32, action: Value) {
     rows.push([
-        ("oid", oid(table.id.0)),
+        ("oid", oid(view)),
         ("rulename", text(RULE)),
-        ("ev_class", oid(table.id.0)),
+        ("ev_class", oid(view)),
         ("ev_type", letter('1')),
         ("ev_enabled", letter('O')),
         ("is_instead", Value::Bool(true)),
         ("ev_qual", text("<>")),
-        ("ev_action", rows.if_wanted("ev_action", || query_tree(rows.env, view))),
+        ("ev_action", action),
     ]);
 }
 

@@ -160,11 +160,11 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("oidvectortypes(oidvector) -> text", Stable, F::OidvectorTypes),
     catalog("to_regprocedure(text) -> regprocedure", Stable, F::ToRegprocedure),
     catalog("to_regrole(text) -> regrole", Stable, F::ToRegrole),
-    catalog("pg_stat_get_numscans(oid) -> int8", Stable, F::StatScans),
-    catalog("pg_stat_get_tuples_inserted(oid) -> int8", Stable, F::StatInserted),
-    catalog("pg_stat_get_tuples_updated(oid) -> int8", Stable, F::StatUpdated),
-    catalog("pg_stat_get_tuples_deleted(oid) -> int8", Stable, F::StatDeleted),
-    catalog("pg_stat_get_live_tuples(oid) -> int8", Stable, F::StatLive),
+    catalog("pg_stat_get_numscans(oid) -> int8", Volatile, F::StatScans),
+    catalog("pg_stat_get_tuples_inserted(oid) -> int8", Volatile, F::StatInserted),
+    catalog("pg_stat_get_tuples_updated(oid) -> int8", Volatile, F::StatUpdated),
+    catalog("pg_stat_get_tuples_deleted(oid) -> int8", Volatile, F::StatDeleted),
+    catalog("pg_stat_get_live_tuples(oid) -> int8", Volatile, F::StatLive),
     catalog(
         "pg_stat_get_dead_tuples(oid) -> int8; \
          pg_stat_get_blocks_fetched(oid) -> int8; pg_stat_get_blocks_hit(oid) -> int8",

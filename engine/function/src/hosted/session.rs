@@ -118,7 +118,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Volatile,
         F::TxidIfAssigned,
     ),
-    session("age(xid) -> int4", Stable, F::TransactionAge),
+    session("age(xid) -> int4", Volatile, F::TransactionAge),
     session("pg_ls_tmpdir(oid?) -> setof (name text, size int8, modification timestamptz)", Volatile, F::SpilledFiles),
     session("pg_is_in_recovery() -> bool", Volatile, F::IsInRecovery),
     session("pg_postmaster_start_time() -> timestamptz", Stable, F::PostmasterStartTime),

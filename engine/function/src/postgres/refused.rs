@@ -24,20 +24,3 @@ pub fn refused_signatures(name: &str) -> Vec<Signature> {
     let is_named = |line: &&str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with('('));
     SIGNATURES.lines().filter(is_named).map(|line| Signature::read(line, &REFUSED)).collect()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Param;
-    use quorate_types::Type;
-
-    #[test]
-    fn every_type_is_known() {
-        for line in SIGNATURES.lines() {
-            let signature = Signature::read(line, &REFUSED);
-            let columns = signature.columns.iter().map(|(_, ty)| ty);
-            let mut all = signature.params.iter().chain(columns).chain([&signature.result]);
-            assert!(all.all(|param| *param != Param::Fixed(Type::Unknown)), "{line}");
-        }
-    }
-}

@@ -1,5 +1,5 @@
 -- Writes signatures.txt on PostgreSQL 15: psql -XqAt -f signatures.sql >signatures.txt
--- It leaves out the functions behind operators and casts, and those with a type that has no stand-in here.
+-- It leaves out the functions behind operators and casts, those that the binder turns into views, and those with a type that has no stand-in here.
 WITH word (oid, word) AS (
     SELECT oid, CASE
         WHEN typname = 'char' THEN '"char"'
@@ -29,7 +29,7 @@ WITH word (oid, word) AS (
     WHERE pronamespace = 11 AND prokind = 'f'
         AND oid NOT IN (SELECT oprcode::oid FROM pg_operator UNION SELECT castfunc FROM pg_cast UNION SELECT amproc::oid FROM pg_amproc)
         AND oid NOT IN (SELECT typsend::oid FROM pg_type UNION SELECT aggtransfn::oid FROM pg_aggregate UNION SELECT aggfinalfn::oid FROM pg_aggregate)
-        AND proname !~ '^binary_upgrade_'
+        AND proname !~ '^(binary_upgrade_|pg_available_extension|pg_show_all_settings)' AND proname NOT IN (SELECT typname FROM pg_type WHERE typtype = 'b')
         AND NOT EXISTS (SELECT FROM part WHERE oid = p.oid AND word IS NULL)
 )
 SELECT text FROM signature WHERE text IS NOT NULL ORDER BY text COLLATE "C";

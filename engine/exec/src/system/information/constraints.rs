@@ -2,6 +2,7 @@
 
 use super::super::classes::number;
 use super::super::indexes::referenced_index;
+use super::super::user_types::domain_condition;
 use super::super::{Rows, named_indexes, schema_name, text, yes_no};
 use super::privileges::relations;
 use super::{catalog, not_null_name};
@@ -29,6 +30,9 @@ pub fn fill(rows: &mut Rows<'_>) {
         "check_constraints" => check,
         _ => return,
     };
+    if rows.name() == "check_constraints" {
+        domain_checks(rows);
+    }
     let of_owner = matches!(rows.name(), "constraint_column_usage" | "constraint_table_usage" | "check_constraints");
     for table in relations(rows, true).tables {
         let table = &table;
@@ -167,6 +171,23 @@ fn check(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
         ("constraint_name", text(name)),
         ("check_clause", clause),
     ]);
+}
+
+/// The checks of the domains that the current role owns.
+fn domain_checks(rows: &mut Rows<'_>) {
+    let (env, facts) = (rows.env, &rows.env.facts);
+    let domains = facts.catalog.user_types(facts.database_id);
+    for domain in domains.filter(|domain| facts.actor.owns(&facts.catalog, ObjectClass::Type, domain.id)) {
+        for check in &domain.checks {
+            let clause = || text(format!("({})", domain_condition(env, domain, check, false)));
+            rows.push([
+                ("constraint_catalog", catalog(rows)),
+                ("constraint_schema", text(schema_name(env, domain.schema))),
+                ("constraint_name", text(&check.name)),
+                ("check_clause", rows.if_wanted("check_clause", clause)),
+            ]);
+        }
+    }
 }
 
 fn rule(rule: ForeignKeyRule) -> Value {

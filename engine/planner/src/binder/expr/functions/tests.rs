@@ -83,8 +83,7 @@ fn declarations_agree_with_pg_proc() {
                 Some("s") => Volatility::Stable,
                 _ => Volatility::Volatile,
             };
-            // These wait for the oracle, which only a volatile call may do.
-            let volatility = if signature.name.starts_with("txid_current") { Volatility::Volatile } else { volatility };
+            let volatility = if waits(signature.function) { Volatility::Volatile } else { volatility };
             // This one reads the catalog, which an immutable call cannot.
             let volatility = if signature.name == "pg_partition_root" { Volatility::Stable } else { volatility };
             let result = fact("prorettype").as_i64();
@@ -100,6 +99,18 @@ fn declarations_agree_with_pg_proc() {
     }
     assert_eq!(different, [""; 0], "volatility, strictness or result differ from PostgreSQL's");
     assert!(compared > 300, "only {compared} rows of pg_proc were compared");
+}
+
+/// Whether a function that is stable in PostgreSQL has to wait here, which only a volatile one may do in every place.
+fn waits(function: quorate_function::Function) -> bool {
+    use quorate_function::hosted::{CatalogFn as C, SessionFn as S, Tag};
+    matches!(
+        function.tag(),
+        Some(
+            Tag::Session(S::TxidCurrent | S::TxidIfAssigned | S::TransactionAge)
+                | Tag::Catalog(C::StatScans | C::StatInserted | C::StatUpdated | C::StatDeleted | C::StatLive)
+        )
+    )
 }
 
 fn chosen(name: &str, args: &[Type]) -> Option<(Vec<Option<Type>>, Type)> {
