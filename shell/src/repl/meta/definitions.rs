@@ -75,7 +75,10 @@ impl Definitions {
         all.routines(shell, &dependencies, patterns.is_empty())?;
         all.types(shell, &dependencies, patterns.is_empty())?;
         all.append(shell, OPTIONS)?;
-        all.append(shell, STATISTICS)?;
+        // Servers of earlier releases have no such objects, and lack the function that prints them.
+        if !texts::<1>(shell, "SELECT oid FROM pg_statistic_ext LIMIT 1")?.is_empty() {
+            all.append(shell, STATISTICS)?;
+        }
         all.comments(shell)?;
         all.views(shell, &dependencies)?;
         all.append(shell, super::partitions::POLICIES)?;
