@@ -294,3 +294,32 @@ SET CONSTRAINTS
 UPDATE 1
 ALTER TABLE
 COMMIT
+
+-- DISABLE TRIGGER ALL reaches the foreign keys of partitions, on both sides.
+CREATE TABLE off_parent (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE off_parent_1 PARTITION OF off_parent DEFAULT;
+CREATE TABLE off_child (id int, parent int REFERENCES off_parent) PARTITION BY RANGE (id); CREATE TABLE off_child_1 PARTITION OF off_child DEFAULT;
+ALTER TABLE off_child DISABLE TRIGGER ALL; INSERT INTO off_child VALUES (1, 9); ALTER TABLE off_child ENABLE TRIGGER ALL; INSERT INTO off_parent VALUES (9);
+ALTER TABLE off_parent DISABLE TRIGGER ALL; DELETE FROM off_parent_1; ALTER TABLE off_parent ENABLE TRIGGER ALL
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+ALTER TABLE
+INSERT 0 1
+ALTER TABLE
+INSERT 0 1
+ALTER TABLE
+DELETE 1
+ALTER TABLE
+
+INSERT INTO off_child VALUES (2, 8)
+----
+ERROR 23503: insert or update on table "off_child_1" violates foreign key constraint "off_child_parent_fkey"
+DETAIL: Key (parent)=(8) is not present in table "off_parent".
+
+ALTER TABLE ONLY off_child DISABLE TRIGGER ALL; INSERT INTO off_child VALUES (2, 8)
+----
+ALTER TABLE
+ERROR 23503: insert or update on table "off_child_1" violates foreign key constraint "off_child_parent_fkey"
+DETAIL: Key (parent)=(8) is not present in table "off_parent".

@@ -49,9 +49,9 @@ SET
 EXPLAIN (COSTS OFF) SELECT id, v <-> '[50,0,50]' AS distance FROM item WHERE note = 'n1' ORDER BY distance LIMIT 3 OFFSET 1
 ----
 QUERY PLAN
-Limit
-  ->  Top-N Sort
-        Sort Key: (v <-> '[50,0,50]'::vector)
+Top-N Sort
+  Sort Key: (v <-> '[50,0,50]'::vector)
+  ->  Limit
         ->  Limit
               ->  Project
                     ->  Vector Index Scan using item_l2 on item
@@ -415,3 +415,29 @@ indexrelname | used
 item_cosine | t
 item_l2 | t
 SELECT 2
+
+-- Pages show each row once, also where a search with little effort misses rows, and where rows have the same distance.
+CREATE TABLE paged (id int PRIMARY KEY, v vector(16));
+INSERT INTO paged SELECT i, ARRAY(SELECT hashtext(i / 3 || ' ' || d) % 100 FROM generate_series(1, 16) d) FROM generate_series(1, 3000) i
+----
+CREATE TABLE
+INSERT 0 3000
+
+CREATE INDEX ON paged USING hnsw (v vector_l2_ops)
+----
+CREATE INDEX
+
+SET enable_seqscan = off; SET hnsw.ef_search = 1;
+SELECT count(*), count(DISTINCT (q.id, found.id)) FROM paged q, generate_series(0, 40, 10) page,
+  LATERAL (SELECT id FROM paged ORDER BY v <-> q.v LIMIT 10 OFFSET page) found WHERE q.id % 300 = 0;
+SELECT count(*), count(DISTINCT (q.id, found.id)) FROM paged q, generate_series(0, 40, 10) page,
+  LATERAL (SELECT id FROM paged ORDER BY v <-> q.v, id DESC LIMIT 10 OFFSET page) found WHERE q.id % 300 = 0
+----
+SET
+SET
+count | count
+500 | 500
+SELECT 1
+count | count
+500 | 500
+SELECT 1
