@@ -263,14 +263,11 @@ CALL
 ---- PostgreSQL
 ERROR 42804
 
--- differs: PostgreSQL names the fields of this record after the columns of the query.
+-- A record keeps the names of its fields when it leaves a routine.
 CREATE FUNCTION mk() RETURNS record LANGUAGE sql AS 'SELECT 1, 2';
 SELECT getf(mk())
 ----
 CREATE FUNCTION
-getf
-1
-SELECT 1
----- PostgreSQL
-CREATE FUNCTION
-ERROR 42703
+ERROR 42703: record "r" has no field "f1"
+CONTEXT: SQL expression "r.f1"
+PL/pgSQL function getf(record) line 1 at RETURN
