@@ -31,8 +31,12 @@ pub fn run(args: &ManpagesArgs) -> Result<(), Failure> {
 
 fn write_pages(command: &Command, dir: &Path) -> io::Result<()> {
     let source = concat!("quorate ", env!("CARGO_PKG_VERSION"));
-    // The library writes an empty date as no argument at all, which would put the source in its place.
-    let man = Man::new(command.clone()).date("\"\"").source(source).manual("Quorate Manual");
+    let usage = command.clone().render_usage().to_string();
+    // The library would leave out the texts and variables that are hidden only to keep the help short.
+    let shown = command.clone().mut_args(|arg| arg.hide_short_help(false).hide_env(false));
+    let shown = shown.override_usage(usage.trim_start_matches("Usage:").to_owned());
+    // It writes an empty date as no argument at all, which would put the source in its place.
+    let man = Man::new(shown).date("\"\"").source(source).manual("Quorate Manual");
     let mut page = Vec::new();
     man.render(&mut page)?;
     examples(command).to_writer(&mut page)?;
@@ -62,6 +66,7 @@ mod tests {
         run(&ManpagesArgs { dir: dir.path().join("man1") }).unwrap();
         let page = std::fs::read_to_string(dir.path().join("man1/quorate-cluster-status.1")).unwrap();
         let (flags, examples) = page.split_once(".SH EXAMPLES").unwrap();
-        assert!(flags.contains("QUORATE_LOG_FORMAT") && examples.contains("quorate cluster status"), "{page}");
+        assert!(flags.contains("Format of log lines") && flags.contains("QUORATE_COLOR"), "{page}");
+        assert!(flags.contains(" [OPTIONS]") && examples.contains("quorate cluster status"), "{page}");
     }
 }
