@@ -54,7 +54,7 @@ pack_deb() { # TREE FILE: the tree has the files below usr
   printf 'quorate (%s) stable; urgency=medium\n\n  * See CHANGELOG.md.\n\n -- %s  %s\n' \
     "$version" "$maintainer" "$(date -uR -d "@$SOURCE_DATE_EPOCH")" | gzip -9n >"$doc/changelog.gz"
   install -D -m 644 ops/debian/lintian-overrides "$1/usr/share/lintian/overrides/quorate"
-  install -D -t "$1/DEBIAN" ops/debian/{postinst,prerm,postrm}
+  install -D -t "$1/DEBIAN" ops/debian/postinst ops/debian/prerm ops/debian/postrm
   # dpkg-shlibdeps insists on the control file of a source package.
   install -D /dev/null "$stage/debian/control"
   libraries=$(cd "$stage" && dpkg-shlibdeps -O "$1/usr/bin/quorate" | sed -n 's/^shlibs:Depends=//p')

@@ -13,6 +13,17 @@
 {{ include "quorate.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* The names of the Service, and those of the values. No certificate for clients may bear a name in the top-level domain quorate. */}}
+{{- define "quorate.sqlNames" -}}
+{{- $names := list -}}
+{{- $labels := list -}}
+{{- range list (include "quorate.name" .) .Release.Namespace "svc" .Values.clusterDomain -}}
+{{- $labels = append $labels . -}}
+{{- if ne . "quorate" }}{{ $names = append $names (join "." $labels) }}{{ end -}}
+{{- end -}}
+{{ concat $names (.Values.sqlNames | default list) | join "," }}
+{{- end }}
+
 {{- define "quorate.release" -}}
 app.kubernetes.io/name: quorate
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

@@ -1,6 +1,4 @@
 {{- $name := include "quorate.name" . }}
-{{- $service := printf "%s.%s.svc" $name .Release.Namespace }}
-{{- $names := list $name (trimSuffix ".svc" $service) $service (printf "%s.%s" $service .Values.clusterDomain) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -54,7 +52,7 @@ spec:
             - name: QUORATE_HTTP_ADDR
               value: 0.0.0.0:7480
             - name: QUORATE_SQL_NAME
-              value: {{ concat $names (.Values.sqlNames | default list) | join "," | quote }}
+              value: {{ include "quorate.sqlNames" . | quote }}
             - name: QUORATE_MAX_MEMORY
               value: {{ include "quorate.memory" . }}
             {{- if .Values.zones.locality }}
