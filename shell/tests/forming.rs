@@ -38,9 +38,13 @@ impl Site {
     }
 
     fn start(&self, node: usize, secret: &str, http: &str) -> Server {
+        self.start_with(node, secret, &["--http-addr", http])
+    }
+
+    fn start_with(&self, node: usize, secret: &str, flags: &[&str]) -> Server {
         let mut command = self.command(secret);
         command.args(["start", &self.directory(node), "--existing", "--node-addr", &self.addresses[node]]);
-        command.args(["--sql-addr", "127.0.0.1:0", "--http-addr", http]);
+        command.args(["--sql-addr", "127.0.0.1:0"]).args(flags);
         let log = fs::File::create(self.path(&format!("n{node}.log"))).unwrap();
         let mut child = command.stdout(Stdio::piped()).stderr(log).spawn().unwrap();
         let out = BufReader::new(child.stdout.take().unwrap());
@@ -117,6 +121,23 @@ fn nodes_with_one_list_and_one_secret_form_one_cluster() {
     drop(outdated);
     let token = run(["cluster", "token", "create", &site.directory(survivor)]).out;
     Server::start(site.directory(3).as_ref(), Some(token.trim())).until("as node 5");
+}
+
+#[test]
+fn a_node_that_advertises_the_address_of_a_running_member_is_not_admitted() {
+    let mut site = Site::new();
+    // A list of one node. Only with IPv6 does a node that advertises loopback listen nowhere else.
+    let address = UdpSocket::bind("[::1]:0").unwrap().local_addr().unwrap().to_string();
+    site.addresses[..3].fill(address.clone());
+    fs::write(site.path("secret"), "x".repeat(32)).unwrap();
+    let mut member = site.start(0, "secret", "off");
+    let formed = site.init("60s", "first");
+    assert_eq!(formed.code, 0, "{formed:?}");
+    drop(member.until("  data "));
+
+    let _twin = site.start_with(3, "secret", &["--http-addr", "off", "--advertise", &address]);
+    site.wait_for_log(3, "node 1 is still connected under the same name or address");
+    assert_eq!(site.value(0, "SELECT count(*) FROM quorate.nodes"), "1");
 }
 
 #[test]

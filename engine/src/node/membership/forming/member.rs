@@ -2,6 +2,7 @@
 //!
 //! Invariant: the status needs no quorum, so that a cluster which cannot serve is not taken for none.
 //! Invariant: no id under which a node has announced itself is given out again.
+//! Invariant: no candidate is admitted in the place of a member that is connected to this node.
 
 use super::Forming;
 use super::candidate::{Candidacy, Stage};
@@ -21,6 +22,7 @@ use quorate_net::ClusterId;
 use quorate_net::secret::Responder;
 use quorate_storage::{Feature, NodeId, RangeDescriptor, ReplicaRole};
 use quorate_txn::TxnOptions;
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
 struct Member {
@@ -83,9 +85,9 @@ impl Responder for Member {
         let Request::Join(application) = messages::decode(&request)? else {
             return Some(messages::encode(&Answer::Member(self.status(&node))));
         };
-        let membership = node.membership.clone();
+        let (membership, connected) = (node.membership.clone(), node.connected_nodes());
         drop(node);
-        let answer = membership.welcome_candidate(&application).await;
+        let answer = membership.welcome_candidate(&application, &connected).await;
         Some(messages::encode(&answer.unwrap_or_else(|error| Answer::Refused(error.message().to_owned()))))
     }
 }
@@ -111,11 +113,17 @@ impl Application {
 }
 
 impl Membership {
-    async fn welcome_candidate(&self, application: &Application) -> Result<Answer> {
+    async fn welcome_candidate(&self, application: &Application, connected: &BTreeSet<NodeId>) -> Result<Answer> {
         let version = self.client.version();
         if !version.has(Feature::SharedSecret) {
             let since = Feature::SharedSecret.since();
             return Ok(Answer::Refused(format!("joining by a secret needs cluster version {since}; use a token")));
+        }
+        // The candidate would remove that member: it does not dial its own address, and so takes the member for lost.
+        let members = self.nodes().await?;
+        if let Some(twin) = members.iter().find(|it| connected.contains(&it.id) && application.takes_place_of(it)) {
+            let twin = twin.id.0;
+            return Ok(Answer::Refused(format!("node {twin} is still connected under the same name or address")));
         }
         let Some(node) = self.enrol_candidate(application).await? else { return Ok(Answer::TicketUsed) };
         let credentials = match self.cluster().await? {

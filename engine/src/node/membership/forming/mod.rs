@@ -206,6 +206,7 @@ pub(in crate::node) async fn prepare(
         return Err(misconfigured("the data directory holds a database that is in no cluster").with_hint(hint));
     }
     let network = network.ok_or_else(no_network)?;
+    check_advertised(network, &list.names)?;
     let addresses = identity::addresses_to_join(network, &list.names)?;
     let applicant = Applicant { addresses, name: list.own_name.clone(), known: release };
     let (inbox, responder) = Inbox::new();
@@ -214,6 +215,18 @@ pub(in crate::node) async fn prepare(
     let outcome = list.forming(runtime).wait(place, inbox, &applicant).await;
     lobby.close().await;
     outcome
+}
+
+/// Fails if the list has names of machines, and the node would announce an address that means another node on each of them.
+fn check_advertised(network: &Network, names: &[String]) -> Result<()> {
+    let own = network.listen;
+    let is_unreachable = network.advertise.is_empty() && (own.ip().is_loopback() || own.ip().is_unspecified());
+    let is_machine = |name: &String| name.parse::<SocketAddr>().is_err() && !name.starts_with("localhost:");
+    if is_unreachable && names.iter().any(is_machine) {
+        let hint = "Say where they can: start it with --advertise HOST.";
+        return Err(misconfigured(format!("the other nodes cannot reach this one at {own}")).with_hint(hint));
+    }
+    Ok(())
 }
 
 /// The last step of a start: the founder gives `root` its password, and a node with a list begins to admit candidates.
@@ -232,6 +245,22 @@ pub(in crate::node) async fn complete(list: Option<&MemberList>, node: &Node) ->
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_node_among_named_machines_must_say_where_it_is() {
+        for (listen, advertise, name, is_allowed) in [
+            ("0.0.0.0:7433", None, "db1:7433", false),
+            ("127.0.0.1:7433", None, "db1:7433", false),
+            ("0.0.0.0:7433", Some("127.0.1.1:7433"), "db1:7433", true),
+            ("10.0.0.1:7433", None, "db1:7433", true),
+            ("127.0.0.1:7433", None, "localhost:7443", true),
+            ("127.0.0.1:7433", None, "127.0.0.1:7443", true),
+        ] {
+            let advertise = advertise.into_iter().map(|text: &str| text.parse::<SocketAddr>().unwrap()).collect();
+            let network = Network { listen: listen.parse().unwrap(), advertise };
+            assert_eq!(check_advertised(&network, &[name.to_owned()]).is_ok(), is_allowed, "{listen} {name}");
+        }
+    }
 
     #[test]
     fn names_have_one_spelling() {
