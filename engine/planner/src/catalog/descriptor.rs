@@ -47,7 +47,7 @@ macro_rules! ids {
 }
 
 ids!(
-    wrapper:
+    number:
     /// Names a column within its table.
     ColumnId
 );

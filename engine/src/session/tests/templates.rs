@@ -61,6 +61,29 @@ async fn values_that_name_objects_follow_into_the_copy() {
     node.shutdown().await.unwrap();
 }
 
+/// The id of the hidden column is as large as an OID, and the second copy would give it a new one.
+#[tokio::test]
+async fn each_copy_keeps_the_versions_of_rows() {
+    let node = node().await;
+    let mut home = connect(node.gateway(), "postgres").await.unwrap();
+    let objects = [
+        "CREATE TABLE t (a int PRIMARY KEY) WITH (xmin); INSERT INTO t VALUES (1)",
+        "CREATE VIEW versions AS SELECT xmin AS version FROM t",
+        "CREATE DATABASE second TEMPLATE postgres",
+        "CREATE DATABASE third TEMPLATE postgres",
+    ];
+    run_all(&mut home, &objects).await;
+    let expected = answer(&mut home, "TABLE versions").await;
+    assert!(expected.ends_with("SELECT 1\n"), "{expected}");
+    for name in ["second", "third"] {
+        let mut copy = connect(node.gateway(), name).await.unwrap();
+        assert_eq!(answer(&mut copy, "TABLE versions").await, expected);
+        copy.end().await;
+    }
+    drop(home);
+    node.shutdown().await.unwrap();
+}
+
 #[tokio::test]
 async fn new_databases_get_the_objects_of_template1() {
     let node = node().await;

@@ -56,6 +56,7 @@ pub fn change_parts<T: Any>(value: &mut impl Field, change: &mut dyn FnMut(&mut 
 ///   tagged! { enum Meaning { 0 Nothing, 1 Relation(id), 2 Column { table, column } } }
 ///   tagged! { wrapper Label }
 ///   tagged! { oid TableId }
+///   tagged! { number ColumnId }     // never an OID, however large
 /// ```
 macro_rules! tagged {
     (struct $name:ident { $($tag:literal $field:ident),* $(,)? } $(without $skipped:ident)?) => {
@@ -153,6 +154,17 @@ macro_rules! tagged {
 
             fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
                 self.0 = new_oid(self.0);
+            }
+        }
+    };
+    (number $name:ident) => {
+        impl $crate::catalog::codec::Field for $name {
+            fn write(&self, out: &mut Vec<u8>) {
+                $crate::catalog::codec::Field::write(&self.0, out);
+            }
+
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
+                $crate::catalog::codec::Field::read(bytes).map($name)
             }
         }
     };
