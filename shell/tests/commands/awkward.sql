@@ -22,3 +22,6 @@ ALTER TABLE a ADD FOREIGN KEY (other) REFERENCES "S 1"."select" ("I""d");
 ALTER TABLE a ADD CONSTRAINT late CHECK (id > 1) NOT VALID;
 COMMENT ON COLUMN a.id IS E'it''s;\n\\q';
 COMMENT ON CONSTRAINT late ON a IS 'from now on';
+CREATE TABLE versioned (id int PRIMARY KEY) PARTITION BY HASH (id) WITH (xmin);
+CREATE TABLE versioned_0 PARTITION OF versioned FOR VALUES WITH (MODULUS 1, REMAINDER 0) WITH (fillfactor = 70);
+CREATE VIEW versions AS SELECT v.id, v.xmin AS version FROM versioned v;

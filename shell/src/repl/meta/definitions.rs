@@ -22,11 +22,15 @@ const RELATIONS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespac
 /// The name of the collation `k` as SQL writes it.
 const COLLATION: &str = "concat(CASE WHEN NOT pg_collation_is_visible(k.oid) THEN k.collnamespace::regnamespace || '.' END, quote_ident(k.collname))";
 
-/// The storage options that no definition shows: those of tables, and of the indexes of their keys.
-const OPTIONS: &str = "SELECT coalesce(k.conrelid, c.oid)::regclass::text, format('ALTER %s %s SET (%s)', \
-        CASE c.relkind WHEN 'r' THEN 'TABLE' ELSE 'INDEX' END, c.oid::regclass::text, array_to_string(c.reloptions, ', ')) \
-    FROM pg_class c LEFT JOIN pg_constraint k ON k.conindid = c.oid AND k.contype IN ('p', 'u') \
-    WHERE c.reloptions IS NOT NULL AND (c.relkind = 'r' OR c.relkind = 'i' AND k.oid IS NOT NULL) ORDER BY 2";
+/// Each table that has options, with their clause. They stand in CREATE TABLE, since views and partitions need `xmin`.
+const TABLE_OPTIONS: &str = "SELECT oid::regclass::text, ' WITH (' || array_to_string(reloptions, ', ') || ')' \
+    FROM pg_class WHERE reloptions IS NOT NULL AND relkind IN ('r', 'p')";
+
+/// The storage options that no definition shows: those of the indexes of keys.
+const KEY_OPTIONS: &str = "SELECT k.conrelid::regclass::text, \
+        format('ALTER INDEX %s SET (%s)', c.oid::regclass::text, array_to_string(c.reloptions, ', ')) \
+    FROM pg_class c JOIN pg_constraint k ON k.conindid = c.oid AND k.contype IN ('p', 'u') \
+    WHERE c.reloptions IS NOT NULL AND c.relkind = 'i' ORDER BY 2";
 
 /// The statistics objects of each table, with their targets and comments.
 const STATISTICS: &str = "SELECT stxrelid::regclass::text, statement FROM pg_statistic_ext s, \
@@ -66,15 +70,18 @@ impl Definitions {
         all.indexes(shell)?;
         all.after_rows.extend(attached);
         all.constraints(shell, &mut bodies)?;
+        let options: BTreeMap<_, _> =
+            texts(shell, TABLE_OPTIONS)?.into_iter().map(|[table, clause]| (table, clause)).collect();
         for (table, lines) in &bodies {
             let kind = if all.unlogged.contains(table) { "UNLOGGED TABLE" } else { "TABLE" };
             let (lines, key) = (lines.join(",\n    "), all.partitioned.get(table).map_or("", String::as_str));
-            all.created.insert(table.clone(), format!("CREATE {kind} {table} (\n    {lines}\n){key}"));
+            let with = options.get(table).map_or("", String::as_str);
+            all.created.insert(table.clone(), format!("CREATE {kind} {table} (\n    {lines}\n){key}{with}"));
         }
         let dependencies = Dependencies::read(shell)?;
         all.routines(shell, &dependencies, patterns.is_empty())?;
         all.types(shell, &dependencies, patterns.is_empty())?;
-        all.append(shell, OPTIONS)?;
+        all.append(shell, KEY_OPTIONS)?;
         // Servers of earlier releases have no such objects, and lack the function that prints them.
         if !texts::<1>(shell, "SELECT oid FROM pg_statistic_ext LIMIT 1")?.is_empty() {
             all.append(shell, STATISTICS)?;
