@@ -263,11 +263,39 @@ CALL
 ---- PostgreSQL
 ERROR 42804
 
--- A record keeps the names of its fields when it leaves a routine.
+-- The fields of a returned record can also be read by their numbers, as in earlier releases.
+-- differs: PostgreSQL knows these fields only by their names.
 CREATE FUNCTION mk() RETURNS record LANGUAGE sql AS 'SELECT 1, 2';
 SELECT getf(mk())
 ----
 CREATE FUNCTION
-ERROR 42703: record "r" has no field "f1"
-CONTEXT: SQL expression "r.f1"
-PL/pgSQL function getf(record) line 1 at RETURN
+getf
+1
+SELECT 1
+---- PostgreSQL
+CREATE FUNCTION
+ERROR 42703
+
+-- differs: PostgreSQL knows these fields only by their names.
+CREATE FUNCTION whole() RETURNS record LANGUAGE plpgsql AS 'BEGIN RETURN (1, 2)::pair; END';
+CREATE FUNCTION renumber() RETURNS int LANGUAGE plpgsql AS 'DECLARE r record := whole(); BEGIN r.f2 := 5; RETURN r.a + (r).f1 + r.f2; END';
+SELECT renumber()
+----
+CREATE FUNCTION
+CREATE FUNCTION
+renumber
+7
+SELECT 1
+---- PostgreSQL
+CREATE FUNCTION
+CREATE FUNCTION
+ERROR 42703
+
+-- A column comes before a field's number.
+CREATE FUNCTION hidden() RETURNS int LANGUAGE plpgsql AS 'DECLARE r record := whole(); BEGIN RETURN (SELECT r.f1 FROM (SELECT 9 AS f1) r); END';
+SELECT hidden()
+----
+CREATE FUNCTION
+hidden
+9
+SELECT 1

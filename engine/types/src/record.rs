@@ -75,6 +75,17 @@ pub(crate) fn cast_fields(
 }
 
 impl RowType {
+    /// The position and type of the field that `f1`, `f2` and so on mean in an anonymous row that has no field of that name.
+    /// Earlier releases gave these names to the fields of a record that a routine returned, so bodies may still use them.
+    pub fn numbered_field(&self, name: &str) -> Option<(usize, &Type)> {
+        if self.table.is_some() || self.fields.iter().any(|(known, _)| known == name) {
+            return None;
+        }
+        let digits = name.strip_prefix('f').filter(|digits| !digits.starts_with(['0', '+']))?;
+        let at = digits.parse::<usize>().ok()?.checked_sub(1)?;
+        self.fields.get(at).map(|(_, ty)| (at, ty))
+    }
+
     /// The error of casting a row of `count` fields to this type.
     pub fn wrong_count(&self, count: usize) -> Error {
         let detail =

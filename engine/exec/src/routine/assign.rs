@@ -25,7 +25,8 @@ pub(super) fn is_row(ty: &Type) -> bool {
 pub(super) fn row_type_of(value: &Value, ty: &Type, types: &TypeContext) -> Type {
     let (Value::Record(values), Type::Record) = (value, ty.base()) else { return ty.base().clone() };
     if let Cow::Owned(noted) = record_types::row_type(values, ty, types) {
-        return noted;
+        // The row is anonymous, so that its fields can also be read by their numbers.
+        return Type::Row(Arc::new(RowType { table: None, oids: None, fields: fields_of(&noted).to_vec() }));
     }
     let own = |value: &Value| if value.is_null() { Type::Text } else { Type::of(value) };
     let fields = values.iter().enumerate().map(|(at, value)| (format!("f{}", at + 1), own(value))).collect();
@@ -112,7 +113,8 @@ impl Machine<'_, '_> {
     pub(super) fn field(&self, slot: usize, field: &str) -> Result<(usize, &Type)> {
         let (name, ty) = (&self.instance.code.variables[slot].name, &self.frame.types[slot]);
         let found = fields_of(ty).iter().enumerate().find(|(_, (known, _))| known == field);
-        found.map(|(at, (_, ty))| (at, ty)).ok_or_else(|| match ty {
+        let numbered = if let Type::Row(row) = ty { row.numbered_field(field) } else { None };
+        found.map(|(at, (_, ty))| (at, ty)).or(numbered).ok_or_else(|| match ty {
             Type::Record => {
                 Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("record \"{name}\" is not assigned yet"))
                     .with_detail("The tuple structure of a not-yet-assigned record is indeterminate.")

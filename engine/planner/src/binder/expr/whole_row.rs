@@ -188,12 +188,12 @@ impl Binder<'_> {
     pub(in crate::binder) fn row_field(&mut self, row: Expr, name: &ast::Ident) -> Result<Expr> {
         let wanted = self.attribute_named(name);
         let found = match row.ty() {
-            Type::Row(fields) => fields
-                .fields
-                .iter()
-                .enumerate()
-                .find(|(_, (known, _))| *known == wanted)
-                .map(|(at, (_, ty))| (at, ty.clone())),
+            Type::Row(fields) => {
+                let is_variable = self.variables.is_some() && matches!(row, Expr::Parameter { .. });
+                let named = fields.fields.iter().enumerate().find(|(_, (known, _))| *known == wanted);
+                let numbered = fields.numbered_field(&wanted).filter(|_| is_variable);
+                named.map(|(at, (_, ty))| (at, ty)).or(numbered).map(|(at, ty)| (at, ty.clone()))
+            }
             Type::Record => {
                 let message = format!("could not identify column \"{wanted}\" in record data type");
                 return self.fail(SqlState::UNDEFINED_COLUMN, message, name.span);

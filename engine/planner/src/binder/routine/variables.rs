@@ -220,6 +220,13 @@ impl<'a> Binder<'a> {
         if taken < names.len() && !is_row || is_found && variables.code.conflict == Conflict::UseColumn {
             return column;
         }
+        // A field's number does not compete with the name of a column.
+        if is_found
+            && let (Type::Row(row), Some(field)) = (ty.base(), names.get(taken))
+            && row.numbered_field(field).is_some()
+        {
+            return column;
+        }
         let value = match self.fields_of(self.variable_at(variables, slot), &names[taken - 1], &parts[taken..]) {
             Err(_) if is_found => return column,
             value => value?,
