@@ -364,7 +364,9 @@ ERROR 22023: invalid value for boolean option "xmin": sometimes
 
 ALTER TABLE doc RESET (xmin)
 ----
-ALTER TABLE
+ERROR 2BP01: cannot drop column xmin of table doc because other objects depend on it
+DETAIL: view versioned depends on column xmin of table doc
+HINT: Drop those objects first.
 
 ALTER TABLE event1 RESET (xmin)
 ----

@@ -17,7 +17,14 @@ pub async fn set(writer: &mut Writer<'_, '_>, id: TableId, is_wanted: bool) -> R
             add(writer, &mut table)?;
             writer.put_table(table).await
         }
-        (true, false) => drop::drop_objects(writer, &[Object::column(id.0, STAMP_COLUMN)], false).await,
+        (true, false) => {
+            let dropped = drop::drop_objects(writer, &[Object::column(id.0, STAMP_COLUMN)], false).await;
+            // The usual hint names CASCADE, which an option does not have.
+            dropped.map_err(|error| match error.sqlstate() {
+                Some(SqlState::DEPENDENT_OBJECTS_STILL_EXIST) => error.with_hint("Drop those objects first."),
+                _ => error,
+            })
+        }
         _ => Ok(()),
     }
 }
