@@ -392,3 +392,15 @@ transaction_read_only
 on
 SHOW
 ROLLBACK
+
+-- The times of keep-alive probes take units, and are shown in plain seconds.
+SET tcp_keepalives_idle = '2min'; SET tcp_keepalives_interval = 15; SHOW tcp_keepalives_idle; SHOW tcp_keepalives_interval
+----
+SET
+SET
+tcp_keepalives_idle
+120
+SHOW
+tcp_keepalives_interval
+15
+SHOW

@@ -167,7 +167,9 @@ pub(super) fn integer(
     if number < low as f64 || number > high as f64 {
         return Err(outside(definition.name, number, (low as f64, high as f64), unit));
     }
-    Ok(unit.show(number))
+    // PostgreSQL shows the times of keep-alive probes as the socket has them, in plain seconds.
+    let is_of_socket = definition.name.starts_with("tcp_keepalives_");
+    Ok(if is_of_socket { general(number) } else { unit.show(number) })
 }
 
 /// A number between two bounds, as SHOW prints it.
