@@ -101,15 +101,24 @@ SELECT 2
 
 SELECT max(age(relfrozenxid)) < 100000, sum(pg_stat_get_numscans(oid)) >= 0 FROM pg_class WHERE relkind = 'r'
 ----
+?column? | ?column?
+t | t
+SELECT 1
 
 SELECT constraint_name, check_clause FROM information_schema.check_constraints NATURAL JOIN information_schema.domain_constraints
 WHERE domain_schema = 'shop'
 ----
+constraint_name | check_clause
+positive | ((twice(VALUE) > 0))
+SELECT 1
 
 -- A console opens a system view like any other.
 SELECT schemaname, definition ~ 'SELECT', pg_get_ruledef(r.oid) ~ 'pg_stat_ssl DO INSTEAD'
 FROM pg_views, pg_rewrite r WHERE viewname = 'pg_stat_ssl' AND ev_class = 'pg_stat_ssl'::regclass
 ----
+schemaname | ?column? | ?column?
+pg_catalog | t | t
+SELECT 1
 
 -- An IDE asks for the objects that have changed since the transaction of its last look.
 SELECT txid_current() % 4294967296 AS id \gset
@@ -117,8 +126,9 @@ SELECT txid_current() % 4294967296 AS id \gset
 
 SELECT age(xmin) <= age(CAST( :id AS text)::xid) FROM pg_class WHERE relname = 'item'
 ----
-ERROR 42P02: there is no parameter :id
-POSITION: 25
+?column?
+f
+SELECT 1
 
 ALTER TABLE item SET (fillfactor = 90)
 ----
@@ -126,8 +136,9 @@ ALTER TABLE
 
 SELECT age(xmin) <= age(CAST( :id AS text)::xid) FROM pg_class WHERE relname = 'item'
 ----
-ERROR 42P02: there is no parameter :id
-POSITION: 25
+?column?
+t
+SELECT 1
 
 SELECT host(inet_server_addr()), inet_client_addr() = client_addr, client_addr << '127.0.0.0/8', inet_client_port() = client_port,
   inet_server_port() = current_setting('port')::int
