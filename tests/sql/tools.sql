@@ -140,7 +140,7 @@ SELECT age(xmin) <= age(CAST( :id AS text)::xid) FROM pg_class WHERE relname = '
 t
 SELECT 1
 
-SELECT host(inet_server_addr()), inet_client_addr() = client_addr, client_addr << '127.0.0.0/8', inet_client_port() = client_port,
+SELECT host(inet_server_addr()), inet_client_addr() = client_addr, client_addr::inet << '127.0.0.0/8', inet_client_port() = client_port,
   inet_server_port() = current_setting('port')::int
 FROM pg_stat_activity WHERE pid = pg_backend_pid()
 ----

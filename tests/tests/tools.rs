@@ -101,6 +101,8 @@ async fn each_relation_and_setting_of_postgresql_exists_or_is_refused() {
             continue;
         };
         let columns = AS_TEXT.iter().fold(columns, |columns, ty| columns.replace(&format!(":{ty}"), ":text"));
+        // Earlier releases have made this column a text.
+        let columns = columns.replace("client_addr:inet", "client_addr:text");
         assert_eq!(own.trim_end_matches(" node_id:bigint"), columns, "{name}");
         lines(&ours, &query).await;
         // PostgreSQL grants single columns of this one, where Quorate hides the connection string.

@@ -36,7 +36,6 @@ use quorate_storage::{Span, codec};
 use quorate_txn::Client;
 use quorate_types::Value;
 use quorate_types::error::SqlState;
-use quorate_types::named::base::inet::Inet;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::AtomicU64;
@@ -209,12 +208,9 @@ impl Monitor {
     }
 }
 
-/// The `inet` of an end of a connection.
+/// The address of an end of a connection. It is a `text`, unlike in PostgreSQL: programs and stored definitions of earlier releases rely on that.
 pub(crate) fn address(address: IpAddr) -> Value {
-    match address.to_canonical() {
-        IpAddr::V4(address) => Inet { is_v6: false, address: address.to_bits().into(), length: 32 }.value(),
-        IpAddr::V6(address) => Inet { is_v6: true, address: address.to_bits(), length: 128 }.value(),
-    }
+    Value::text(address.to_canonical().to_string())
 }
 
 /// The answers of all nodes. The client is warned of the nodes that have given none.

@@ -124,9 +124,9 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     session("pg_postmaster_start_time() -> timestamptz", Stable, F::PostmasterStartTime),
     session("pg_conf_load_time() -> timestamptz", Stable, F::ConfLoadTime),
     session("pg_client_encoding() -> name", Stable, F::ClientEncoding),
-    session("inet_client_addr() -> inet", Stable, F::InetClientAddr),
+    session("inet_client_addr() -> text", Stable, F::InetClientAddr),
     session("inet_client_port() -> int4", Stable, F::InetClientPort),
-    session("inet_server_addr() -> inet", Stable, F::InetServerAddr),
+    session("inet_server_addr() -> text", Stable, F::InetServerAddr),
     session("inet_server_port() -> int4", Stable, F::InetServerPort),
     session(
         "pg_advisory_lock(int8) -> void; pg_advisory_lock(int4, int4) -> void",

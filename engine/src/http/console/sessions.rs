@@ -7,8 +7,7 @@ use super::query::{Page, Row};
 use maud::{Markup, html};
 
 const SESSIONS: &str =
-    "SELECT pid, node_id, usename, datname, application_name, host(client_addr) AS client_addr, state, state_change,
-     wait_event_type, query
+    "SELECT pid, node_id, usename, datname, application_name, client_addr, state, state_change, wait_event_type, query
 FROM pg_stat_activity
 WHERE application_name <> 'quorate console'
 ORDER BY state = 'idle', state_change LIMIT 200";

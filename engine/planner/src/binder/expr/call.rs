@@ -190,6 +190,10 @@ impl Binder<'_> {
         for (arg, ty) in args.into_iter().zip(&choice.args) {
             cast.push(match ty {
                 _ if arg.is_variadic() => arg,
+                Some(ty) if super::functions::is_address_as_text(choice.name, arg.ty()) => {
+                    self.note_newer();
+                    self.coerce(arg, ty, CastKind::Explicit, span)?
+                }
                 Some(ty) => self.coerce(arg, &ty.without_modifiers(), CastKind::Implicit, span)?,
                 None => self.decided(arg)?,
             });

@@ -166,7 +166,6 @@ impl Binder<'_> {
         self.needs.borrow_mut().add_of_view(inner, checked_as(table));
         let (query, obstacle) = bound?;
         refuse_new_tids(table, &query.columns)?;
-        let query = self.with_addresses_as_text(table, query)?;
         let mut query = self.with_own_ids(query);
         if view.is_on(View::SECURITY_BARRIER) {
             query.rel = Rel::fence(query.rel);
@@ -199,22 +198,6 @@ impl Binder<'_> {
         }
         self.views.room = room;
         Ok(())
-    }
-
-    /// `client_addr` and `inet_client_addr()` were of type `text` before 0.5.0, and a view from then keeps that type.
-    fn with_addresses_as_text(&mut self, view: &Table, mut query: Query) -> Result<Query> {
-        let mut texts = Vec::new();
-        for ((_, column), col) in view.visible_columns().zip(&mut query.columns) {
-            if column.ty == Type::Text && col.ty.base_type() == Some(&quorate_types::named::base::inet::INET) {
-                let host = self.call("host", vec![col.expr()], sqlparser::tokenizer::Span::empty())?;
-                *col = self.new_col(Type::Text);
-                texts.push((col.clone(), host));
-            }
-        }
-        if !texts.is_empty() {
-            query.rel = Rel::Extend { input: Box::new(query.rel), columns: texts };
-        }
-        Ok(query)
     }
 
     /// The query with a copy of each column that it shows more than once.

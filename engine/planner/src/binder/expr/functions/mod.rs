@@ -101,7 +101,8 @@ fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
             other => Some(resolved(other, &element)),
         };
         // A signature that names the type wins over one that takes any.
-        cost += target.as_ref().map_or(Some(ANY_COST), |target| cast_cost(arg, target))?;
+        let typed = target.as_ref().filter(|_| !is_address_as_text(signature.name, arg));
+        cost += typed.map_or(Some(ANY_COST), |target| cast_cost(arg, target))?;
         casts.push(target);
     }
     let result = match signature.columns.as_slice() {
@@ -117,6 +118,11 @@ fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
         cost,
         Choice { function: signature.function, name: signature.name, args: casts, result, column, takes_variadic },
     ))
+}
+
+/// Whether a function reads this `text` as an `inet`. Tools call `host(client_addr)`, and the addresses of connections are texts here.
+pub(in crate::binder) fn is_address_as_text(function: &str, arg: &Type) -> bool {
+    function == "host" && *arg == Type::Text
 }
 
 fn resolved(result: &Param, element: &Type) -> Type {
