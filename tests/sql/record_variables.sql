@@ -276,18 +276,19 @@ SELECT 1
 CREATE FUNCTION
 ERROR 42703
 
+CREATE FUNCTION whole() RETURNS record LANGUAGE plpgsql AS 'BEGIN RETURN (1, 2)::pair; END'
+----
+CREATE FUNCTION
+
 -- differs: PostgreSQL knows these fields only by their names.
-CREATE FUNCTION whole() RETURNS record LANGUAGE plpgsql AS 'BEGIN RETURN (1, 2)::pair; END';
 CREATE FUNCTION renumber() RETURNS int LANGUAGE plpgsql AS 'DECLARE r record := whole(); BEGIN r.f2 := 5; RETURN r.a + (r).f1 + r.f2; END';
 SELECT renumber()
 ----
-CREATE FUNCTION
 CREATE FUNCTION
 renumber
 7
 SELECT 1
 ---- PostgreSQL
-CREATE FUNCTION
 CREATE FUNCTION
 ERROR 42703
 
