@@ -293,6 +293,7 @@ CREATE FUNCTION
 ERROR 42703
 
 -- A column comes before a field's number.
+-- differs: PostgreSQL looks in the variable first, and fails there.
 CREATE FUNCTION hidden() RETURNS int LANGUAGE plpgsql AS 'DECLARE r record := whole(); BEGIN RETURN (SELECT r.f1 FROM (SELECT 9 AS f1) r); END';
 SELECT hidden()
 ----
@@ -300,3 +301,6 @@ CREATE FUNCTION
 hidden
 9
 SELECT 1
+---- PostgreSQL
+CREATE FUNCTION
+ERROR 42703
