@@ -1,4 +1,4 @@
-//! What tools ask of a server: PostgreSQL's lists of system relations and settings, and the progress of commands.
+//! System relations and settings, compared with PostgreSQL's lists, and the progress of commands, as monitoring tools read them.
 
 use bytes::Bytes;
 use futures::{SinkExt, StreamExt};

@@ -51,7 +51,7 @@ struct State {
 #[derive(Default)]
 struct Machine {
     files: Arc<MemoryStorage>,
-    /// Its id, once a node has run from this disk.
+    /// The id of the node that has run from this disk, if one has.
     id: Option<u64>,
     listener: Option<(Arc<dyn Responder>, Runtime)>,
 }
