@@ -45,14 +45,13 @@ use quorate_planner::plan::fragment::Grouping;
 use quorate_planner::plan::{Expr, IndexSpan, Lock, Scan};
 use quorate_storage::Span;
 use quorate_txn::{Columns, LockMode, LockWait, Reliance};
+use quorate_types::Value;
 use quorate_types::budget::Budget;
 use quorate_types::error::Result;
-use quorate_types::{Value, row};
 use reduced::{Evaluation, ScanOutput};
 use spans::{read_spans, with_calls_made};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use undecoded::UndecodedRows;
 
 /// Entries of the first page of a scan without limit; at least doubled from page to page.
 const FIRST_PAGE: u64 = 256;
@@ -121,19 +120,6 @@ impl ScanOperator {
             matches: None,
             undecoded: None,
         }
-    }
-
-    /// See `Operator::spare_decoding`.
-    pub fn spare_decoding(&mut self) {
-        if matches!(&self.tree.step, Step::Scan(scan, layout) if undecoded::applies(scan, layout)) {
-            self.undecoded = Some(Vec::new());
-        }
-    }
-
-    /// See `Operator::take_undecoded`.
-    pub fn take_undecoded(&mut self) -> Option<UndecodedRows> {
-        let rows = self.undecoded.take().filter(|rows| !rows.is_empty())?;
-        Some(UndecodedRows::new(self.tree.clone(), rows))
     }
 
     /// See `Operator::expect`.
@@ -337,18 +323,6 @@ impl ScanOperator {
             return self.keep_or_decode(layout, stored);
         }
         self.take_entries(scan, layout, context).await
-    }
-
-    /// Keeps the first stored rows and ends the scan, if they are its whole result. Otherwise decodes them.
-    fn keep_or_decode(&mut self, layout: &ScanLayout, mut stored: Vec<Bytes>) -> Result<Vec<Row>> {
-        let left = self.left.map_or(usize::MAX, |left| left as usize);
-        let is_whole = stored.len() >= left || self.spans.is_empty() && self.entries.len() == 0;
-        if !is_whole || !stored.iter().all(|it| row::is_plain(it)) {
-            return stored.iter().map(|it| layout.decode_row(it)).collect();
-        }
-        stored.truncate(left);
-        (self.undecoded, self.left) = (Some(stored), Some(0));
-        Ok(Vec::new())
     }
 
     /// Cuts `span` after the transaction's first write in it, and leaves the rest for the next page. A range counts its limit in

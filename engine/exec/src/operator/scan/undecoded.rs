@@ -4,13 +4,14 @@
 //! It serves a query that is one scan without a filter or a lock, and whose first page is its last. The rows borrow the engine's
 //! blocks, so a caller that keeps them decodes them first.
 
+use super::ScanOperator;
 use crate::Row;
 use crate::keys::ScanLayout;
 use crate::program::{Step, Tree};
 use bytes::Bytes;
 use quorate_planner::plan::Scan;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::{Field, locate_fields};
+use quorate_types::row::{self, Field, locate_fields};
 use quorate_types::{Text, Type, Value};
 use smallvec::{SmallVec, smallvec};
 use std::sync::Arc;
@@ -19,9 +20,36 @@ use std::sync::Arc;
 const INLINE_COLUMNS: usize = 16;
 
 /// Whether the values of a scan's rows come out as they are stored.
-pub(super) fn applies(scan: &Scan, layout: &ScanLayout) -> bool {
+fn applies(scan: &Scan, layout: &ScanLayout) -> bool {
     let is_plain = scan.filter.is_none() && scan.lock.is_none() && scan.search.is_none() && !scan.skips_locked();
     is_plain && layout.covering.is_none() && layout.unparsed.is_none() && layout.partial.is_none()
+}
+
+impl ScanOperator {
+    /// See `Operator::spare_decoding`.
+    pub fn spare_decoding(&mut self) {
+        if matches!(&self.tree.step, Step::Scan(scan, layout) if applies(scan, layout)) {
+            self.undecoded = Some(Vec::new());
+        }
+    }
+
+    /// See `Operator::take_undecoded`.
+    pub fn take_undecoded(&mut self) -> Option<UndecodedRows> {
+        let rows = self.undecoded.take().filter(|rows| !rows.is_empty())?;
+        Some(UndecodedRows::new(self.tree.clone(), rows))
+    }
+
+    /// Keeps the first stored rows and ends the scan, if they are its whole result. Otherwise decodes them.
+    pub(super) fn keep_or_decode(&mut self, layout: &ScanLayout, mut stored: Vec<Bytes>) -> Result<Vec<Row>> {
+        let left = self.left.map_or(usize::MAX, |left| left as usize);
+        let is_whole = stored.len() >= left || self.spans.is_empty() && self.entries.len() == 0;
+        if !is_whole || !stored.iter().all(|it| row::is_plain(it)) {
+            return stored.iter().map(|it| layout.decode_row(it)).collect();
+        }
+        stored.truncate(left);
+        (self.undecoded, self.left) = (Some(stored), Some(0));
+        Ok(Vec::new())
+    }
 }
 
 /// All rows of a result, none of which has large values.
