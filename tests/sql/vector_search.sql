@@ -441,3 +441,31 @@ SELECT 1
 count | count
 500 | 500
 SELECT 1
+
+-- Also with a rank by distance, and over partitions, of which one has no index.
+CREATE TABLE spread (id int PRIMARY KEY, v vector(16)) PARTITION BY HASH (id);
+CREATE TABLE spread_0 PARTITION OF spread FOR VALUES WITH (MODULUS 3, REMAINDER 0);
+CREATE TABLE spread_1 PARTITION OF spread FOR VALUES WITH (MODULUS 3, REMAINDER 1);
+CREATE TABLE spread_2 PARTITION OF spread FOR VALUES WITH (MODULUS 3, REMAINDER 2);
+INSERT INTO spread TABLE paged
+----
+
+CREATE INDEX ON spread_0 USING hnsw (v vector_l2_ops)
+----
+
+CREATE INDEX ON spread_1 USING hnsw (v vector_l2_ops)
+----
+
+EXPLAIN (COSTS OFF) SELECT id FROM spread ORDER BY v <-> (SELECT v FROM paged WHERE id = 1) LIMIT 10 OFFSET 10
+----
+
+SELECT count(*), count(DISTINCT (q.id, found.id)) FROM paged q, generate_series(0, 40, 10) page,
+  LATERAL (SELECT id FROM spread ORDER BY v <-> q.v LIMIT 10 OFFSET page) found WHERE q.id % 300 = 0;
+SELECT count(*), count(DISTINCT (q.id, found.id)) FROM paged q, generate_series(0, 40, 10) page,
+  LATERAL (SELECT id FROM spread ORDER BY v <-> q.v, id DESC LIMIT 10 OFFSET page) found WHERE q.id % 300 = 0;
+SELECT count(*), count(DISTINCT (q.id, found.id)), bool_and((place - 1) / 10 * 10 = page) FROM paged q, generate_series(0, 40, 10) page,
+  LATERAL (SELECT id, row_number() OVER (ORDER BY v <-> q.v) place FROM paged ORDER BY place LIMIT 10 OFFSET page) found WHERE q.id % 300 = 0
+----
+
+PREPARE page(int) AS SELECT id FROM paged ORDER BY v <-> (SELECT v FROM paged WHERE id = 1) LIMIT 10 OFFSET $1; EXECUTE page(-1)
+----

@@ -150,6 +150,7 @@ pub enum Step {
     Distinct(Option<Vec<Expr>>),
     /// UNION ALL, or partitions.
     Append(Option<Box<Selector>>),
+    MergeAppend(Vec<SortKey>),
     /// UNION, EXCEPT, INTERSECT.
     SetOp(SetOperation, bool),
     /// A subquery per row; inputs are the rows and the subquery. With whether it is correlated, and its guard.
@@ -410,6 +411,7 @@ fn step(kind: &NodeKind) -> Result<Step> {
         NodeKind::Limit { limit, offset, ties, .. } => Step::Limit(limit.clone(), offset.clone(), ties.clone()),
         NodeKind::Distinct { on, .. } => Step::Distinct(on.clone()),
         NodeKind::Append { selector, .. } => Step::Append(selector.clone()),
+        NodeKind::MergeAppend { keys, .. } => Step::MergeAppend(keys.clone()),
         NodeKind::SetOp { operation, all, .. } => Step::SetOp(*operation, *all),
         NodeKind::Apply { kind, correlated, guard, .. } => Step::Apply(kind.clone(), *correlated, guard.clone()),
         NodeKind::Recursive { all, .. } => Step::Recursive(*all),

@@ -3,7 +3,7 @@
 //! ```text
 //!   leaves     scan/ (tables), leaf.rs (values, functions, WITH, system tables)
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
-//!   joins      join/ (nested loop, hash, lookup)
+//!   joins      join/ (nested loop, hash, lookup), and merge_append.rs (ordered inputs as one)
 //!   whole      sort.rs, aggregate/, set.rs (distinct, append, set operations), window/
 //!   locks      lock.rs (row locks that the scans cannot take), recheck.rs (rows that change before them)
 //!   subquery   apply.rs (in expressions), collect.rs (init plans), probe.rs (relations cached by key)
@@ -24,6 +24,7 @@ mod join;
 mod leaf;
 mod lock;
 mod memoize;
+mod merge_append;
 mod probe;
 mod project_set;
 mod pull;
@@ -94,6 +95,7 @@ enum State {
     Aggregate(Box<aggregate::Aggregate>),
     Sort(Box<sort::Sort>),
     Set(Box<set::Set>),
+    MergeAppend(Box<merge_append::MergeAppend>),
     Apply(Box<apply::Apply>),
     Window(Box<window::WindowOperator>),
     Recursive(Box<recursive::Recursive>),
@@ -176,6 +178,7 @@ impl Operator {
             State::Aggregate(operator) => boxed(|| operator.next(context)),
             State::Sort(operator) => boxed(|| operator.next(context)),
             State::Set(operator) => boxed(|| operator.next(context)),
+            State::MergeAppend(operator) => boxed(|| operator.next(context)),
             State::Apply(operator) => boxed(|| operator.next(context)),
             State::Recursive(operator) => boxed(|| operator.next(context)),
             State::Window(operator) => boxed(|| operator.next(context)),
@@ -282,6 +285,7 @@ impl State {
             Step::Aggregate { .. } => State::Aggregate(Box::new(aggregate::Aggregate::new(own))),
             Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(own))),
             Step::Distinct(_) | Step::Append(_) | Step::SetOp(..) => State::Set(Box::new(set::Set::new(own))),
+            Step::MergeAppend(_) => State::MergeAppend(Box::new(merge_append::MergeAppend::new(own))),
             Step::Recursive(_) => State::Recursive(Box::new(recursive::Recursive::new(own))),
             Step::Window(_) => State::Window(Box::new(window::WindowOperator::new(own))),
             // The cache belongs to the Apply or the join above it.

@@ -215,6 +215,7 @@ pub(super) fn is_repeatable(tree: &Tree) -> bool {
             exprs.extend(groups.iter().chain(aggregates.iter().flat_map(of_aggregate)));
         }
         Step::Sort(keys, limit) => exprs.extend(of_keys(keys).chain(limit)),
+        Step::MergeAppend(keys) => exprs.extend(of_keys(keys)),
         Step::Limit(limit, offset, ties) => exprs.extend(of_keys(ties).chain(limit).chain(offset)),
         Step::Apply(ApplyKind::Quantified { left, .. }, _, guard) => exprs.extend(left.iter().chain(guard)),
         Step::Apply(_, _, guard) => exprs.extend(guard),

@@ -76,6 +76,8 @@ pub(super) struct Planner {
     pub(super) nearest_sorts: Vec<super::scan::nearest::NearestSort>,
     /// The page that the limit which is being planned asks of its sort.
     pub(super) page: Option<super::scan::nearest_page::Page>,
+    /// The page whose rows are being ranked, until the sort below the rank takes it.
+    pub(super) page_below_rank: Option<super::scan::nearest_page::Page>,
     pub(super) splits: crate::plan::partition::Splits,
     pub(super) cte_queries: Vec<Option<Query>>,
     /// The WITH queries that are not inlined, and have been rewritten.
@@ -106,6 +108,7 @@ impl Planner {
             indexes: Default::default(),
             nearest_sorts: Vec::new(),
             page: None,
+            page_below_rank: None,
             splits: Default::default(),
             cte_queries: ctes.into_iter().map(Some).collect(),
             cte_rewritten: BTreeSet::new(),
@@ -414,11 +417,14 @@ impl Planner {
         let order = self.index_order(&keys, &input).filter(|_| self.options.optimizer);
         // The first rows in another order may be any rows of this one.
         let fits = want.order.is_empty() || order.as_ref().is_some_and(|order| access::satisfied(order, &want.order));
-        let limit = want.limit.clone().filter(|_| fits);
-        if let Some(limit) = limit.as_ref().filter(|_| conjuncts.is_empty()) {
-            self.limit_ranked(&keys, &mut input, limit);
+        let mut limit = want.limit.clone().filter(|_| fits);
+        let ranked =
+            limit.as_ref().filter(|_| conjuncts.is_empty()).and_then(|it| self.limit_ranked(&keys, &mut input, it));
+        let page = self.take_page(&keys, limit.as_ref());
+        if let (Some(distance), Some(page)) = (ranked, &page) {
+            let built = self.ranked_page(input, page.clone(), distance, want)?;
+            return Ok(Built { order: order.unwrap_or_default(), ..built });
         }
-        let page = self.page.take_if(|page| !page.is_cut && limit.as_ref() == Some(&page.end));
         let nearest = match &limit {
             Some(limit) => self.nearest_order(&keys, &mut input, limit, page.as_ref().map_or(limit, |it| &it.size))?,
             None => None,
@@ -445,7 +451,9 @@ impl Planner {
         }
         let page =
             page.filter(|_| self.nearest_sort(&below.order).is_some() && access::satisfied(&built.order, &below.order));
-        built = self.first_nearest(built, &below.order, keys.first().map(|key| &key.expr))?;
+        if let Some(first) = keys.first() {
+            built = self.first_nearest(built, &below.order, &first.expr)?;
+        }
         let mut lifted = Vec::with_capacity(keys.len());
         for key in keys {
             lifted.push(SortKey { expr: self.lift(key.expr, &mut built)?, ..key });
@@ -455,7 +463,7 @@ impl Planner {
             slotted.push(SortKey { expr: self.slots(key.expr, &built.layout)?, ..key });
         }
         if let Some(page) = page {
-            built = self.cut_page(built, page, &slotted);
+            (built, limit) = (self.cut_page(built, page, &mut slotted), None);
         }
         let types = built.node.types.clone();
         let rows = built.node.rows;

@@ -56,18 +56,21 @@ impl Planner {
     }
 
     /// Puts the `limit` of a sort below a window that only ranks rows by a distance, if the sort is by that rank or distance.
-    pub(super) fn limit_ranked(&mut self, keys: &[SortKey], mut rel: &mut Rel, limit: &Expr) {
-        let [SortKey { expr, descending: false, nulls_first: false }] = keys else { return };
+    /// Returns the column of the distance if it did.
+    pub(super) fn limit_ranked(&mut self, keys: &[SortKey], mut rel: &mut Rel, limit: &Expr) -> Option<Expr> {
+        let [SortKey { expr, descending: false, nulls_first: false }] = keys else { return None };
         let mut key = expr.clone();
         while let Rel::Extend { input, columns } = rel {
             key = definition(&key, columns).cloned().unwrap_or(key);
             rel = input;
         }
-        let Rel::Window { input, window, columns } = rel else { return };
-        let Rel::Sort { input: sorted, .. } = &**input else { return };
-        let Rel::Extend { columns: computed, .. } = &**sorted else { return };
-        let [SortKey { expr: order, descending: false, nulls_first: false }] = window.order.as_slice() else { return };
-        let Some(distance) = definition(order, computed).filter(|it| is_distance(it)) else { return };
+        let Rel::Window { input, window, columns } = rel else { return None };
+        let Rel::Sort { input: sorted, .. } = &**input else { return None };
+        let Rel::Extend { columns: computed, .. } = &**sorted else { return None };
+        let [SortKey { expr: order, descending: false, nulls_first: false }] = window.order.as_slice() else {
+            return None;
+        };
+        let distance = definition(order, computed).filter(|it| is_distance(it))?;
         let ranks = [WindowFunction::RowNumber, WindowFunction::Rank, WindowFunction::DenseRank];
         let only_ranks = window.partition.is_empty() && window.calls.iter().all(|call| ranks.contains(&call.function));
         if only_ranks
@@ -77,7 +80,9 @@ impl Planner {
             self.fire(Rule::RowNumberLimit);
             let all = Box::new(std::mem::replace(&mut **input, Rel::Values { rows: Vec::new(), columns: Vec::new() }));
             **input = Rel::Limit { input: all, limit: Some(limit.clone()), offset: None, ties: Vec::new() };
+            return Some(order.clone());
         }
+        None
     }
 
     /// The rows of `input`. Those after the first `most` of a partition may be missing.

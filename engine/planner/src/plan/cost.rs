@@ -140,6 +140,10 @@ fn with_inputs(node: &Node, runs: f64) -> Cost {
             let each = PROBE + CONDITION * aggregates.len() as f64;
             of(input, runs).blocking(input.rows * each + node.rows * BUILD)
         }
+        NodeKind::MergeAppend { inputs, .. } => {
+            let costs = inputs.iter().map(|input| of(input, runs));
+            costs.fold(Cost::default().along(passed), |sum, it| sum.before(it.first).along(it.all - it.first))
+        }
         NodeKind::Window { input, .. } => of(input, runs).along(input.rows * WINDOW_ROW),
         NodeKind::Limit { input, .. } => {
             let cost = of(input, runs);

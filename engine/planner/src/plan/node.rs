@@ -3,7 +3,7 @@
 //! ```text
 //!  leaf      Scan  VirtualScan  CteScan  FunctionScan  Values  WorkTableScan  OuterValues
 //!  one input Filter  Project  Sort  LockRows  Limit  Distinct  Aggregate  Window  Apply  Probe  Memoize(perhaps with a pass)
-//!  two       HashJoin  NestedLoop  LookupJoin(one input and a table)  SetOp  Recursive     many: Append
+//!  two       HashJoin  NestedLoop  LookupJoin(one input and a table)  SetOp  Recursive     many: Append  MergeAppend
 //! ```
 
 use super::expr::{AggregateCall, Expr, SortKey};
@@ -193,6 +193,12 @@ pub enum NodeKind {
         inputs: Vec<Node>,
         /// Set if the inputs are partitions, of which one at most is read.
         selector: Option<Box<Selector>>,
+    },
+    /// The rows of all inputs: each time the least of their next rows, and of equal ones that of the earlier input.
+    MergeAppend {
+        /// Inputs of one row type, each of which keeps its order.
+        inputs: Vec<Node>,
+        keys: Vec<SortKey>,
     },
     /// UNION, EXCEPT or INTERSECT.
     SetOp {

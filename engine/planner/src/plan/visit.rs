@@ -28,7 +28,7 @@ macro_rules! inputs_of {
             NodeKind::Memoize { input, pass, .. } => {
                 std::iter::once(input).chain(pass).map(|node| &$($mut)? **node).collect()
             }
-            NodeKind::Append { inputs, .. } => inputs.$iter().collect(),
+            NodeKind::Append { inputs, .. } | NodeKind::MergeAppend { inputs, .. } => inputs.$iter().collect(),
             _ => Vec::new(),
         }
     };
@@ -62,7 +62,9 @@ impl Node {
                 let read = aggregates.iter_mut().flat_map(|call| call.args.iter_mut().chain(&mut call.filter));
                 groups.iter_mut().chain(read).collect()
             }
-            NodeKind::Sort { keys, .. } => keys.iter_mut().map(|key| &mut key.expr).collect(),
+            NodeKind::Sort { keys, .. } | NodeKind::MergeAppend { keys, .. } => {
+                keys.iter_mut().map(|key| &mut key.expr).collect()
+            }
             _ => Vec::new(),
         }
     }

@@ -79,7 +79,7 @@ fn has_no_effects(step: &Step) -> bool {
         Step::Aggregate { groups, aggregates, .. } => {
             are_pure(groups) && aggregates.iter().all(|call| are_pure(call.args.iter().chain(&call.filter)))
         }
-        Step::Sort(keys, ..) => are_pure(keys.iter().map(|key| &key.expr)),
+        Step::Sort(keys, ..) | Step::MergeAppend(keys) => are_pure(keys.iter().map(|key| &key.expr)),
         Step::Distinct(on) => are_pure(on.iter().flatten()),
         Step::Limit(..) | Step::Append(_) | Step::SetOp(..) | Step::CteScan(_) | Step::Apply(..) | Step::Probe(..) => {
             true

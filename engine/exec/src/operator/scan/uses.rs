@@ -61,6 +61,7 @@ fn adapt(tree: &mut Arc<Tree>, mut uses: Vec<Use>) {
         Step::Filter(condition) | Step::Gate(condition) => vec![with(uses, [&*condition])],
         Step::Sort(keys, _) | Step::Limit(_, _, keys) => vec![with(uses, keys.iter().map(|key| &key.expr))],
         Step::Append(_) => vec![uses; inputs.len()],
+        Step::MergeAppend(keys) => vec![with(uses, keys.iter().map(|key| &key.expr)); inputs.len()],
         Step::Project(exprs) => {
             let mut below = vec![UNUSED; width(0)];
             exprs.iter().zip(uses).for_each(|(expr, used)| note(expr, used, &mut below));

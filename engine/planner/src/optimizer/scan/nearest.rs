@@ -47,8 +47,19 @@ pub(in crate::optimizer) struct NearestSort {
     limit: Expr,
     /// The rows of the first batch: the limit, or with OFFSET the size of the page.
     batch: Expr,
-    /// Further keys decide between rows at the same distance.
-    has_ties: bool,
+    /// The keys that decide between rows at the same distance.
+    further: Vec<SortKey>,
+}
+
+impl NearestSort {
+    fn has_ties(&self) -> bool {
+        !self.further.is_empty()
+    }
+
+    /// The columns that its distance reads.
+    pub(super) fn columns(&self) -> BTreeSet<ColId> {
+        columns_of(&self.distance.key)
+    }
 }
 
 /// A vector index that is the cheapest way to the first rows of a table.
@@ -156,7 +167,7 @@ impl Planner {
         let Some((column, distance)) = found else { return Ok(None) };
         let id = self.new_col();
         let (limit, batch) = (limit.clone(), batch.clone());
-        self.nearest_sorts.push(NearestSort { id, column, distance, limit, batch, has_ties: keys.len() > 1 });
+        self.nearest_sorts.push(NearestSort { id, column, distance, limit, batch, further: keys[1..].to_vec() });
         Ok(Some(vec![(id, false)]))
     }
 
@@ -194,25 +205,47 @@ impl Planner {
         self.nearest_sort(order).is_some_and(|sort| has(sort.column))
     }
 
-    /// The first rows of `built`, if it has the order of a vector index. `distance` is a column that holds the distance.
-    pub(in crate::optimizer) fn first_nearest(
-        &self,
-        built: Built,
-        order: &Order,
-        distance: Option<&Expr>,
-    ) -> Result<Built> {
+    /// The first rows of `built`, if it has the order of a vector index. `distance` is the first key of the sort.
+    pub(in crate::optimizer) fn first_nearest(&self, built: Built, order: &Order, distance: &Expr) -> Result<Built> {
         let Some(sort) = self.nearest_sort(order).filter(|_| access::satisfied(&built.order, order)) else {
             return Ok(built);
         };
         let mut ties = Vec::new();
-        if sort.has_ties {
-            let expr = self.slots(distance.cloned().unwrap_or_else(|| sort.distance.expr()), &built.layout)?;
+        if sort.has_ties() {
+            let expr = self.slots(distance.clone(), &built.layout)?;
             ties.push(SortKey { expr, descending: false, nulls_first: false });
         }
         let Built { node, layout, order } = built;
         let (types, rows) = (node.types.clone(), self.estimator.limit_rows(&sort.limit).min(node.rows));
         let kind = NodeKind::Limit { input: Box::new(node), limit: Some(sort.limit.clone()), offset: None, ties };
         Ok(Built { node: Node { kind, types, rows }, layout, order })
+    }
+
+    /// The key by which the searches of several partitions are merged, over the slots of `layout`.
+    pub(super) fn distance_key(&self, sort: &NearestSort, layout: &[ColId]) -> Result<SortKey> {
+        Ok(SortKey { expr: self.slots(sort.distance.expr(), layout)?, descending: false, nulls_first: false })
+    }
+
+    /// Sorts the rows of a partition that is not searched, so that they can be merged with those of the others.
+    pub(super) fn nearest_first(&self, built: Built, sort: &NearestSort, order: &Order) -> Result<Built> {
+        if access::satisfied(&built.order, order) {
+            return Ok(built);
+        }
+        let Built { node, layout, .. } = built;
+        let mut keys = vec![self.distance_key(sort, &layout)?];
+        // Without the further keys, any row at the distance of the last one may be among the first.
+        let is_known = |key: &SortKey| {
+            key.expr.is_repeatable()
+                && !has_subquery(&key.expr)
+                && columns_of(&key.expr).iter().all(|id| layout.contains(id))
+        };
+        let limit = sort.further.iter().all(is_known).then(|| sort.limit.clone());
+        for key in sort.further.iter().filter(|_| limit.is_some()) {
+            keys.push(SortKey { expr: self.slots(key.expr.clone(), &layout)?, ..*key });
+        }
+        let (types, rows) = (node.types.clone(), node.rows);
+        let kind = NodeKind::Sort { input: Box::new(node), keys, limit };
+        Ok(Built { node: Node { kind, types, rows }, layout, order: order.clone() })
     }
 
     /// `None` if no vector index gives the wanted order, or an exact scan is cheaper.
@@ -258,7 +291,7 @@ impl Planner {
             distance: sort.distance.clone(),
             wanted: sort.batch.clone(),
             factor: first / self.estimator.limit_rows(&sort.batch),
-            has_ties: sort.has_ties,
+            has_ties: sort.has_ties(),
             share,
             rows: path.passing,
             exact_cost,

@@ -10,13 +10,17 @@
 //!           ->  Limit 30              with further sort keys, rows at one distance are put in their order first
 //!                 ->  Vector Index Scan
 //! ```
+//! The searches of partitions are merged into one such order. A rank by distance must count the rows of the earlier pages, so
+//! there they are sorted before those of the page, and the limit above drops them.
+//!
 //! Invariant: while table and index stay as they are, the pages of one size show each row once.
 
-use crate::optimizer::build::{Built, Planner};
+use crate::optimizer::build::{Built, Planner, Want};
 use crate::plan::logical::Rel;
 use crate::plan::window::{Frame, Window, WindowCall, WindowFunction};
-use crate::plan::{Expr, Node, NodeKind, SortKey};
+use crate::plan::{CompareOp, Expr, Node, NodeKind, SortKey};
 use quorate_types::Type;
+use quorate_types::error::Result;
 
 /// A LIMIT with OFFSET above a sort.
 #[derive(Clone)]
@@ -27,6 +31,8 @@ pub(in crate::optimizer) struct Page {
     pub(in crate::optimizer) end: Expr,
     /// Whether the sort has cut the page out, so that the limit must not apply the offset again.
     pub(in crate::optimizer) is_cut: bool,
+    /// Set if its rows are ranked: the key of the sort below the rank.
+    ranked_by: Option<Expr>,
 }
 
 impl Page {
@@ -36,14 +42,43 @@ impl Page {
             input = below;
         }
         let (Rel::Sort { .. }, Some(size), Some(offset), Some(end)) = (input, size, offset, end) else { return None };
-        Some(Page { size: size.clone(), offset: offset.clone(), end: end.clone(), is_cut: false })
+        Some(Page { size: size.clone(), offset: offset.clone(), end: end.clone(), is_cut: false, ranked_by: None })
     }
 }
 
 impl Planner {
-    /// The page among the rows that a search has found. `keys` are those of the sort, over slots.
-    pub(in crate::optimizer) fn cut_page(&mut self, found: Built, page: Page, keys: &[SortKey]) -> Built {
-        let Built { node, layout, order } = match keys {
+    /// The page that a sort with these keys and this limit serves.
+    pub(in crate::optimizer) fn take_page(&mut self, keys: &[SortKey], limit: Option<&Expr>) -> Option<Page> {
+        let is_own = |page: &mut Page| {
+            let has_key = page.ranked_by.as_ref().is_none_or(|key| matches!(keys, [only] if only.expr == *key));
+            has_key && !page.is_cut && limit == Some(&page.end)
+        };
+        self.page.take_if(is_own).or_else(|| self.page_below_rank.take_if(is_own))
+    }
+
+    /// The rows of `input` up to the end of a page, which it ranks by `distance`. They come in the order of their ranks.
+    pub(in crate::optimizer) fn ranked_page(
+        &mut self,
+        input: Rel,
+        page: Page,
+        distance: Expr,
+        want: &Want,
+    ) -> Result<Built> {
+        let outer = self.page_below_rank.replace(Page { ranked_by: Some(distance), ..page });
+        let built = self.build(input, Vec::new(), &Want::columns(want.columns.clone()));
+        self.page_below_rank = outer;
+        built
+    }
+
+    /// The page among the rows that a search has found. `keys` are those of the sort above, over slots.
+    pub(in crate::optimizer) fn cut_page(&mut self, found: Built, page: Page, keys: &mut Vec<SortKey>) -> Built {
+        if page.ranked_by.is_some() {
+            let (numbered, number) = self.numbered(found, WindowFunction::RowNumber, Vec::new());
+            let (left, right) = (Box::new(number), Box::new(page.offset));
+            keys.insert(0, ascending(Expr::Compare { op: CompareOp::Gt, left, right }));
+            return numbered;
+        }
+        let Built { node, layout, order } = match keys.as_slice() {
             [distance, further @ ..] if !further.is_empty() => self.with_ties_sorted(found, distance, further),
             _ => found,
         };
@@ -56,16 +91,25 @@ impl Planner {
 
     /// Sorts each run of rows at one distance by the further keys. A rank numbers the runs, and so keeps them in their order.
     fn with_ties_sorted(&mut self, found: Built, distance: &SortKey, further: &[SortKey]) -> Built {
-        let Built { node, mut layout, order } = found;
-        let run = Expr::Column { slot: layout.len(), ty: Type::Int8 };
-        layout.push(self.new_col());
-        let (types, rows) = ([node.types.as_slice(), &[Type::Int8]].concat(), node.rows);
-        let rank =
-            WindowCall { function: WindowFunction::Rank, args: Vec::new(), frame: Frame::default(), ty: Type::Int8 };
-        let window = Window { partition: Vec::new(), order: vec![distance.clone()], calls: vec![rank] };
-        let ranked = Node { kind: NodeKind::Window { input: Box::new(node), window }, types: types.clone(), rows };
-        let keys = [&[SortKey { expr: run, descending: false, nulls_first: false }], further].concat();
-        let kind = NodeKind::Sort { input: Box::new(ranked), keys, limit: None };
+        let (Built { node, layout, order }, run) = self.numbered(found, WindowFunction::Rank, vec![distance.clone()]);
+        let (types, rows, keys) = (node.types.clone(), node.rows, [&[ascending(run)], further].concat());
+        let kind = NodeKind::Sort { input: Box::new(node), keys, limit: None };
         Built { node: Node { kind, types, rows }, layout, order }
     }
+
+    /// Adds a column that numbers the rows as they come, and returns it. Neighbours with equal `peers` share a rank.
+    fn numbered(&mut self, found: Built, function: WindowFunction, peers: Vec<SortKey>) -> (Built, Expr) {
+        let Built { node, mut layout, order } = found;
+        let number = Expr::Column { slot: layout.len(), ty: Type::Int8 };
+        layout.push(self.new_col());
+        let (types, rows) = ([node.types.as_slice(), &[Type::Int8]].concat(), node.rows);
+        let call = WindowCall { function, args: Vec::new(), frame: Frame::default(), ty: Type::Int8 };
+        let window = Window { partition: Vec::new(), order: peers, calls: vec![call] };
+        let kind = NodeKind::Window { input: Box::new(node), window };
+        (Built { node: Node { kind, types, rows }, layout, order }, number)
+    }
+}
+
+fn ascending(expr: Expr) -> SortKey {
+    SortKey { expr, descending: false, nulls_first: false }
 }

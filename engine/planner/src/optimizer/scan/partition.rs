@@ -36,25 +36,34 @@ impl Planner {
             // SKIP LOCKED reads the first rows, but can promise no limit.
             below.expected = want.expected.filter(|_| source.lock.is_some());
         }
-        // Each partition gives its nearest rows, and the sort above takes the best of all.
         let is_nearest = self.is_nearest_of(&want.order, |id| source.columns.iter().any(|col| col.id == id));
-        if is_nearest && later.is_empty() && want.limit.is_some() {
+        let nearest =
+            self.nearest_sort(&want.order).filter(|_| is_nearest && later.is_empty() && want.limit.is_some()).cloned();
+        if let Some(sort) = &nearest {
+            below.columns.extend(sort.columns());
             (below.order, below.limit, below.expected) = (want.order.clone(), want.limit.clone(), want.expected);
         }
         let columns: Vec<Col> = source.columns.iter().filter(|col| below.columns.contains(&col.id)).cloned().collect();
         let prunes = self.options.optimizer && split.partitioning.follows_comparisons();
         let pruner = Pruner::new(split, &source.columns, if prunes { &own[..] } else { &[] });
-        let (mut inputs, mut are_ordered, mut rows) = (Vec::new(), true, 0.0);
-        let mut places = vec![None; partitions.len()];
+        let (mut accesses, mut places) = (Vec::new(), vec![None; partitions.len()]);
         for ((partition, listed), place) in partitions.iter().zip(split.partitioning.partitions()).zip(&mut places) {
             let gate = pruner.gate(&listed.bound)?;
             if gate == Expr::bool(false) {
                 continue;
             }
-            *place = Some((inputs.len(), gate != Expr::bool(true)));
+            *place = Some((accesses.len(), gate != Expr::bool(true)));
             let rel = self.partition(&source, partition, &own);
-            let built = self.build(rel, Vec::new(), &below)?;
-            let built = self.first_nearest(built, &below.order, None)?;
+            accesses.push((self.build(rel, Vec::new(), &below)?, gate));
+        }
+        // If one partition searches a vector index, all are merged by distance: a sort would let a page repeat a row.
+        let nearest =
+            nearest.filter(|_| accesses.iter().any(|(built, _)| access::satisfied(&built.order, &below.order)));
+        let (mut inputs, mut are_ordered, mut rows) = (Vec::new(), true, 0.0);
+        for (mut built, gate) in accesses {
+            if let Some(sort) = &nearest {
+                built = self.nearest_first(built, sort, &below.order)?;
+            }
             are_ordered &= access::satisfied(&built.order, &below.order);
             let mut node = self.project_to(built, &columns)?.node;
             if gate == Expr::bool(true) {
@@ -77,13 +86,16 @@ impl Planner {
         if direction == Some(true) {
             inputs.reverse();
         }
-        let kind = if inputs.is_empty() {
-            NodeKind::Values { rows: Vec::new().into() }
-        } else {
-            NodeKind::Append { inputs, selector }
+        let kind = match &nearest {
+            _ if inputs.is_empty() => NodeKind::Values { rows: Vec::new().into() },
+            Some(sort) if !reads_one => {
+                let layout = Vec::from_iter(columns.iter().map(|col| col.id));
+                NodeKind::MergeAppend { inputs, keys: vec![self.distance_key(sort, &layout)?] }
+            }
+            _ => NodeKind::Append { inputs, selector },
         };
         let mut built = leaf(kind, &columns, f64::max(rows, 1.0));
-        if are_ordered && direction.is_some() {
+        if are_ordered && (direction.is_some() || nearest.is_some()) {
             built.order = below.order;
         }
         self.filter(built, later)

@@ -345,6 +345,7 @@ impl Text<'_> {
             NodeKind::Sort { input, keys, .. } => {
                 self.facts("Sort Key", sort_keys(keys, &Names::of(input), outer));
             }
+            NodeKind::MergeAppend { keys, .. } => self.facts("Sort Key", sort_keys(keys, &Names::of(node), outer)),
             NodeKind::Aggregate { input, groups, .. } if !groups.is_empty() => {
                 let names = Names::of(input);
                 let keys: Vec<String> = groups.iter().map(|key| show(key, &names, outer)).collect();
@@ -362,7 +363,7 @@ impl Text<'_> {
             _ => {}
         }
         let is_pruned = |input: &&Node| match (&node.kind, &input.kind) {
-            (NodeKind::Append { .. }, NodeKind::Filter { predicate, .. }) => {
+            (NodeKind::Append { .. } | NodeKind::MergeAppend { .. }, NodeKind::Filter { predicate, .. }) => {
                 let reads =
                     &mut |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Outer { .. } | Expr::Init { .. });
                 !predicate.any(reads) && !predicate.is_volatile() && (self.is_false)(predicate)
@@ -471,6 +472,7 @@ fn plain_name(kind: &NodeKind) -> String {
         NodeKind::Probe { .. } => "Hash Probe".into(),
         NodeKind::Distinct { .. } => "Unique".into(),
         NodeKind::Append { .. } => "Append".into(),
+        NodeKind::MergeAppend { .. } => "Merge Append".into(),
         NodeKind::SetOp { operation, all, .. } => {
             let name = match operation {
                 S::Union => "Union",

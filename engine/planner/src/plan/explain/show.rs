@@ -63,7 +63,9 @@ impl Names {
                 groups.chain(aggregates.iter().map(|call| shortened(show_aggregate(call, &below)))).collect()
             }
             NodeKind::SetOp { left, .. } | NodeKind::Recursive { start: left, .. } => return Names::of(left),
-            NodeKind::Append { inputs, .. } => return inputs.first().map(Names::of).unwrap_or_default(),
+            NodeKind::Append { inputs, .. } | NodeKind::MergeAppend { inputs, .. } => {
+                return inputs.first().map(Names::of).unwrap_or_default();
+            }
             NodeKind::FunctionScan { function, .. } => vec![function.name().to_string(); node.types.len()],
             NodeKind::OuterValues => (1..node.types.len())
                 .map(|number| format!("outer.value{number}"))
