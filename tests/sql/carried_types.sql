@@ -117,3 +117,12 @@ x | y | count  [23, 23, 20]
 \N | 1 | 1
 \N | 2 | 1
 SELECT 3
+
+-- A definition shows where an operator or a function takes a value of a domain as its base type.
+CREATE DOMAIN amount AS numeric(9, 2); CREATE DOMAIN code AS varchar(8); CREATE DOMAIN word AS text;
+CREATE TABLE priced (a amount, b amount, c code, w word, CHECK (a < 1000), CHECK (-a < b), CHECK (abs(a) IN (1, 2)), CHECK (coalesce(a, b) > 0),
+    CHECK (coalesce(a, 1) > 0), CHECK (c <> ''), CHECK (lower(w) = w), CHECK (w IN ('x', 'y')), CHECK (a IS NOT NULL), CHECK (num_nulls(a, w) < 2));
+CREATE INDEX by_word ON priced (lower(w));
+SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'priced'::regclass ORDER BY pg_get_constraintdef(oid) COLLATE "C";
+SELECT pg_get_indexdef('by_word'::regclass)
+----

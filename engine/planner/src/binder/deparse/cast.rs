@@ -24,6 +24,23 @@ impl Binder<'_> {
         }
     }
 
+    /// Like [`Self::as_type`], for an operand or argument: there a value of a domain shows the cast to its base type.
+    pub(super) fn as_operand(&mut self, written: &ast::Expr, (tree, from): Typed, to: &Type) -> Tree {
+        let base = to.without_modifiers();
+        match self.leaves_domain(written, &from, &base) {
+            Ok(true) => cast(tree, &from, &base, self.spelled(&base)),
+            _ => self.as_type((tree, from), to),
+        }
+    }
+
+    /// Like [`Self::as_operand`], for an argument as the call has it.
+    pub(super) fn as_argument(&mut self, written: &ast::FunctionArg, shown: Typed, to: &Type) -> Tree {
+        match written {
+            ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(value)) => self.as_operand(value, shown, to),
+            _ => self.as_type(shown, to),
+        }
+    }
+
     pub(super) fn spelled(&self, ty: &Type) -> String {
         self.context.catalog.spelled_type(Some(self.context.path), ty)
     }

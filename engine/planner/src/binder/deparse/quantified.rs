@@ -71,7 +71,7 @@ impl Binder<'_> {
         let elements = elements.into_iter().map(|shown| self.as_type(shown, &element)).collect();
         let array = (Tree::Array(elements), Type::array_of(element));
         let word = if negated { "ALL" } else { "ANY" };
-        Ok((self.quantified_tree(left, symbol.to_owned(), word, array), Type::Bool))
+        Ok((self.quantified_tree((input, left), symbol.to_owned(), word, array), Type::Bool))
     }
 
     /// IN as a chain of comparisons, of which only some ignore case. Two or more constants share their type; `None` if the list
@@ -103,9 +103,9 @@ impl Binder<'_> {
 
     pub(super) fn shown_quantified(
         &mut self,
-        Quantified { left, symbol, word, right }: Quantified<'_>,
+        Quantified { left: written, symbol, word, right }: Quantified<'_>,
     ) -> Result<Typed> {
-        let left = self.shown_left(left, &symbol)?;
+        let left = self.shown_left(written, &symbol)?;
         let array = match strip(right) {
             // In a stored text, these strings have the type of the left side.
             ast::Expr::Array(array)
@@ -121,10 +121,11 @@ impl Binder<'_> {
         if is_other(&symbol, &left.1) {
             let element = array.1.element().cloned().unwrap_or(Type::Unknown);
             let (symbol, left_type, element) = self.shown_other(symbol, &left.1, &element)?;
-            let (left, array) = (self.as_type(left, &left_type), self.as_type(array, &Type::array_of(element)));
+            let (left, array) =
+                (self.as_operand(written, left, &left_type), self.as_type(array, &Type::array_of(element)));
             return Ok((Tree::Quantified { left: Box::new(left), symbol, word, array: Box::new(array) }, Type::Bool));
         }
-        Ok((self.quantified_tree(left, symbol, word, array), Type::Bool))
+        Ok((self.quantified_tree((written, left), symbol, word, array), Type::Bool))
     }
 
     /// The symbol and the operand types of an operator for which [`is_other`] holds.
@@ -143,7 +144,13 @@ impl Binder<'_> {
         Ok(if is_cut { (self.as_type(shown, &Type::Text), Type::Text) } else { shown })
     }
 
-    fn quantified_tree(&self, left: Typed, symbol: String, word: &'static str, array: Typed) -> Tree {
+    fn quantified_tree(
+        &mut self,
+        (written, left): (&ast::Expr, Typed),
+        symbol: String,
+        word: &'static str,
+        array: Typed,
+    ) -> Tree {
         let element = array.1.element().cloned().unwrap_or(Type::Unknown);
         let (left_type, element) = if !is_pattern(&symbol) {
             operand_types(&symbol, &left.1, &element, &Expr::null(Type::Bool))
@@ -158,7 +165,7 @@ impl Binder<'_> {
             (left.1.clone(), Type::Text)
         };
         let symbol = self.shown_symbol(symbol, comparison_extension(&left_type));
-        let left = Box::new(self.as_type(left, &left_type));
+        let left = Box::new(self.as_operand(written, left, &left_type));
         let array = Box::new(self.as_type(array, &Type::array_of(element)));
         Tree::Quantified { left, symbol, word, array }
     }

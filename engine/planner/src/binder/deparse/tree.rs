@@ -252,15 +252,15 @@ impl Binder<'_> {
         whole: &ast::Expr,
     ) -> Result<Typed> {
         let bound = self.expr(whole)?;
-        let (left, right) = (self.shown(left)?, self.shown(right)?);
-        let (left_type, right_type) = operand_types(&symbol, &left.1, &right.1, &bound);
+        let (first, second) = (self.shown(left)?, self.shown(right)?);
+        let (left_type, right_type) = operand_types(&symbol, &first.1, &second.1, &bound);
         let extension = match &bound {
             Expr::Call { function, args: _, ty: _ } => function.name().split_once('.').map(|(extension, _)| extension),
             _ => comparison_extension(&left_type)
                 .filter(|_| left_type.is_citext() || matches!(bound, Expr::Compare { .. })),
         };
         let symbol = self.shown_symbol(symbol, extension);
-        let (left, right) = (self.as_type(left, &left_type), self.as_type(right, &right_type));
+        let (left, right) = (self.as_operand(left, first, &left_type), self.as_operand(right, second, &right_type));
         Ok((Tree::Operator { left: Some(Box::new(left)), symbol, right: Box::new(right) }, bound.ty().clone()))
     }
 
@@ -281,8 +281,10 @@ impl Binder<'_> {
         if matches!(self.expr(whole)?, Expr::Literal { .. }) {
             return self.shown_literal(whole);
         }
-        let (right, ty) = self.shown(input)?;
-        Ok((Tree::Operator { left: None, symbol: op.to_string(), right: Box::new(right) }, ty))
+        let shown = self.shown(input)?;
+        let ty = shown.1.base().clone();
+        let right = Box::new(self.as_operand(input, shown, &ty));
+        Ok((Tree::Operator { left: None, symbol: op.to_string(), right }, ty))
     }
 
     fn shown_test(&mut self, input: &ast::Expr, test: &'static str) -> Result<Typed> {
@@ -347,7 +349,8 @@ impl Binder<'_> {
     }
 
     fn shown_call(&mut self, function: &ast::Function, whole: &ast::Expr) -> Result<Typed> {
-        let ty = self.expr(whole)?.ty().clone();
+        let bound = self.expr(whole)?;
+        let (ty, is_of_domain) = (bound.ty().clone(), bound.declared_ty().is_domain());
         let name = crate::binder::scope::name_parts(&function.name)?.pop().unwrap_or_default();
         let ast::FunctionArguments::List(list) = &function.args else {
             let is_word = function.args == ast::FunctionArguments::None;
@@ -355,13 +358,16 @@ impl Binder<'_> {
         };
         let args = list.args.iter().map(|arg| self.shown_argument(arg)).collect::<Result<Vec<_>>>()?;
         let types: Vec<Type> = args.iter().map(|(_, ty)| ty.clone()).collect();
+        let args = list.args.iter().zip(args);
         if let Some((name, wanted)) = self.routine_to_show(&function.name, &types)? {
-            let args = args.into_iter().zip(&wanted).map(|(shown, to)| self.as_type(shown, to)).collect();
+            let args = args.zip(&wanted).map(|((written, shown), to)| self.as_argument(written, shown, to)).collect();
             return Ok((Tree::Call { name, args }, ty));
         }
         if matches!(name.as_str(), "coalesce" | "greatest" | "least" | "nullif") {
             let common = common_type(&types, "COALESCE")?;
-            let args = args.into_iter().map(|shown| self.as_type(shown, &common)).collect();
+            // Arguments that are all of one domain keep it.
+            let common = if is_of_domain { Type::Unknown } else { common };
+            let args = args.map(|(written, shown)| self.as_argument(written, shown, &common)).collect();
             return Ok((Tree::Call { name: name.to_uppercase(), args }, ty));
         }
         if types.first().is_some_and(Type::is_citext) && crate::binder::ddl::extension::has_citext_form(&name) {
@@ -374,14 +380,14 @@ impl Binder<'_> {
         let schema = schema.or_else(|| self.has_rival(&name, list).then(|| format!("{}.", system::PG_CATALOG)));
         let choice = functions::scalar(declared).and_then(|found| functions::choose(found, &types));
         let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;
-        let cast = |(shown, to): (Typed, &Option<Type>)| match (shown, to) {
+        let cast = |((written, shown), to): ((_, Typed), &Option<Type>)| match (shown, to) {
             // A parameter that takes any type gives a string none.
             ((Tree::Constant { text, ty: Type::Unknown, .. }, _), None) => {
                 Tree::Word(format!("'{}'", text.replace('\'', "''")))
             }
-            (shown, to) => self.as_type(shown, to.as_ref().unwrap_or(&Type::Unknown)),
+            (shown, to) => self.as_argument(written, shown, to.as_ref().unwrap_or(&Type::Unknown)),
         };
-        let args = args.into_iter().zip(&choice.args).map(cast).collect();
+        let args = args.zip(&choice.args).map(cast).collect();
         Ok((Tree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
     }
 
@@ -406,8 +412,8 @@ impl Binder<'_> {
         let ty = self.expr(expr)?.ty().clone();
         let mut text = |expr: &ast::Expr| {
             let shown = self.shown(expr)?;
-            let to = if shown.1.is_string() { Type::Text } else { Type::Unknown };
-            Ok::<Tree, Error>(self.as_type(shown, &to))
+            let to = if shown.1.is_string() { Type::Text } else { shown.1.base().clone() };
+            Ok::<Tree, Error>(self.as_operand(expr, shown, &to))
         };
         let (name, parts) = match expr {
             E::Extract { field, syntax: _, expr: input } => {
@@ -447,7 +453,7 @@ impl Binder<'_> {
         let shown = self.shown(input)?;
         let choice = functions::scalar(name).and_then(|found| functions::choose(found, std::slice::from_ref(&shown.1)));
         let to = choice.and_then(|choice| choice.args.into_iter().next().flatten()).unwrap_or(Type::Unknown);
-        Ok((Tree::Call { name: name.to_owned(), args: vec![self.as_type(shown, &to)] }, ty))
+        Ok((Tree::Call { name: name.to_owned(), args: vec![self.as_operand(input, shown, &to)] }, ty))
     }
 }
 
