@@ -45,7 +45,8 @@ async fn values_that_name_objects_follow_into_the_copy() {
     let mut home = connect(node.gateway(), "postgres").await.unwrap();
     let objects = [
         "CREATE SEQUENCE ticket; CREATE TYPE pair AS (kind regtype, plain oid); CREATE TABLE t (a int, b int)",
-        "CREATE TABLE counter (source regclass PRIMARY KEY, others regclass[] UNIQUE, pair pair)",
+        "CREATE TABLE counter (source regclass PRIMARY KEY, others regclass[] UNIQUE, pair pair, \
+         number oid UNIQUE GENERATED ALWAYS AS (source::oid) STORED)",
         "INSERT INTO counter VALUES ('ticket', '{t,pg_class}', ('t[]', 'ticket'::regclass))",
         "CREATE STATISTICS s ON a, (b + 1) FROM t",
         "CREATE DATABASE second TEMPLATE postgres",
@@ -53,7 +54,8 @@ async fn values_that_name_objects_follow_into_the_copy() {
     run_all(&mut home, &objects).await;
     let mut second = connect(node.gateway(), "second").await.unwrap();
     let state = "SELECT concat_ws(' ', nextval(source), others = '{t,pg_class}', (pair).kind = 't[]'::regtype, (pair).plain = source, \
-        (SELECT pg_get_statisticsobjdef(oid) FROM pg_statistic_ext)) AS state FROM counter WHERE source = 'ticket'::regclass";
+        (SELECT pg_get_statisticsobjdef(oid) FROM pg_statistic_ext)) AS state FROM counter \
+        WHERE source = 'ticket'::regclass AND number = source::oid";
     let expected = |plain| format!("state\n1 t t {plain} CREATE STATISTICS public.s ON a, (b + 1) FROM t\nSELECT 1\n");
     assert_eq!(answer(&mut second, state).await, expected('f'));
     assert_eq!(answer(&mut home, state).await, expected('t'));

@@ -105,7 +105,7 @@ async fn complete(
     let (mut loaded, mut bulk) = (Rows::unvalidated(staged.as_ref().unwrap_or(&layout)), BulkWriter::new(&layout));
     while let Some(mut rows) = loaded.next_in(&mut txn).await? {
         if let Some((_, new_ids)) = staging {
-            new_ids.translate_rows(table, &mut rows)?;
+            new_ids.translate_rows(writer, table, &mut rows)?;
             bulk.write(writer, None, &rows).await?;
         }
         count += rows.len() as u64;

@@ -4,7 +4,9 @@
 //! index, and are translated from there. No descriptor has that index, so its space is freed like that of a failed build.
 
 use crate::Row;
-use quorate_planner::catalog::{Descriptor, Table, renumbered_oid};
+use crate::ddl::writer::Writer;
+use quorate_planner::binder::bind_row_rules;
+use quorate_planner::catalog::{Column, Descriptor, Table, renumbered_oid};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, stack};
 use std::collections::BTreeMap;
@@ -32,10 +34,21 @@ impl NewIds {
         !self.0.is_empty() && table.columns.iter().any(|column| names_objects(&column.ty))
     }
 
-    pub(super) fn translate_rows(&self, table: &Table, rows: &mut [Row]) -> Result<()> {
+    /// Translates the values of the rows, and computes their stored generated columns again.
+    pub(super) fn translate_rows(&self, writer: &Writer<'_, '_>, table: &Table, rows: &mut [Row]) -> Result<()> {
         for (place, column) in table.columns.iter().enumerate().filter(|(_, column)| names_objects(&column.ty)) {
             for value in rows.iter_mut().filter_map(|row| row.get_mut(place)) {
                 *value = self.translate(value, &column.ty)?;
+            }
+        }
+        let is_stored = |column: &Column| column.generated && !column.is_virtual;
+        if !table.columns.iter().any(is_stored) {
+            return Ok(());
+        }
+        let (env, (_, values)) = (&*writer.context.env, bind_row_rules(&writer.view, table)?);
+        for (place, value) in values.iter().filter(|(place, _)| is_stored(&table.columns[*place])) {
+            for row in rows.iter_mut() {
+                row[*place] = env.execute_if(false, || env.eval(value, row))?;
             }
         }
         Ok(())
