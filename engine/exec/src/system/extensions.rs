@@ -201,7 +201,14 @@ fn base_types(rows: &mut Rows<'_>) {
             types::push(
                 rows,
                 &owner,
-                Derived { id, name: name.clone(), category: ty.category_letter(), array, ..base() },
+                Derived {
+                    id,
+                    name: name.clone(),
+                    category: ty.category_letter(),
+                    array,
+                    of_extension: Some(&ty),
+                    ..base()
+                },
             );
             let name = format!("_{name}");
             types::push(

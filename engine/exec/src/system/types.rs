@@ -71,6 +71,8 @@ pub struct Derived<'a> {
     pub array: u32,
     /// Prefix of the names of its input and output functions.
     pub functions: &'static str,
+    /// Set for the type of an extension, which has such functions of its own.
+    pub of_extension: Option<&'a Type>,
     pub form: system::Form,
     /// The type right below a domain.
     pub base: Option<&'a Type>,
@@ -90,6 +92,7 @@ impl Default for Derived<'_> {
             element: 0,
             array: 0,
             functions: "",
+            of_extension: None,
             form: system::form(&Type::Record),
             base: None,
             not_null: false,
@@ -101,15 +104,32 @@ impl Default for Derived<'_> {
 
 /// Adds one row.
 pub fn push(rows: &mut Rows<'_>, owner: &Owner<'_>, derived: Derived<'_>) {
-    let Derived { id, name, kind, category, relation, element, array, functions, form, base, not_null, default, acl } =
-        derived;
+    let Derived {
+        id,
+        name,
+        kind,
+        category,
+        relation,
+        element,
+        array,
+        functions,
+        of_extension,
+        form,
+        base,
+        not_null,
+        default,
+        acl,
+    } = derived;
     let function = |name: &str| oid(system::functions_named(name).first().copied().unwrap_or(0));
-    let of = |suffix: &str| function(&format!("{functions}_{suffix}"));
+    let of = |suffix: &str| match of_extension {
+        Some(ty) => oid(system::io_function(ty, suffix).unwrap_or(0)),
+        None => function(&format!("{functions}_{suffix}")),
+    };
     // A domain is written as its base type is.
     let output = |column, suffix| {
-        base.and_then(|base| system::fixed_value("pg_type", base.base().oid(), column))
-            .cloned()
-            .unwrap_or_else(|| of(suffix))
+        let base = base.map(Type::base);
+        let fixed = base.and_then(|base| system::fixed_value("pg_type", base.oid(), column)).cloned();
+        fixed.or_else(|| system::io_function(base?, suffix).map(oid)).unwrap_or_else(|| of(suffix))
     };
     let (analyze, subscript) = if element == 0 { (oid(0), "") } else { (of("typanalyze"), "array_subscript_handler") };
     rows.push([

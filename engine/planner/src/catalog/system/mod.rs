@@ -17,8 +17,8 @@ use std::sync::{Arc, LazyLock};
 
 pub use facts::{
     Form, argument_types, btree_class, collations, description, equal_operator, extension_of_member, fixed_rows,
-    fixed_value, form, function_name, functions_named, has_operator, member_rows, members_named, operator_of,
-    own_operator, pseudo_type, pseudo_type_name,
+    fixed_value, form, function_name, functions_named, has_operator, io_function, member_rows, members_named,
+    operator_of, own_operator, pseudo_type, pseudo_type_name,
 };
 pub use refused::refusal;
 

@@ -1,66 +1,108 @@
-//! The functions, aggregates, operators and casts of the extension `vector`, as rows of PostgreSQL's catalogs. They are made from the
-//! declarations, and only a database that has the extension lists them, in its schema.
+//! Members of extensions as rows of PostgreSQL's catalogs: the functions that read and write their types, and all functions,
+//! aggregates, operators and casts of `vector`. They are made from the declarations, and only a database that has the extension
+//! lists them, in its schema.
 
 use super::{FACTS, PG_CATALOG_ID, by_name, oid_at, value};
 use quorate_function::extension::vector::{OF_HALFVEC, OF_VECTOR, OPERATORS, OTHERS};
 use quorate_function::{Builtin, Param, Signature};
+use quorate_types::named::base::OF_EXTENSIONS;
 use quorate_types::named::base::vector::{HALFVEC, VECTOR};
 use quorate_types::{CastKind, Type, TypeContext, Value, can_cast, oid};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::LazyLock;
 
-const EXTENSION: &str = "vector";
-/// No descriptor stores one of these OIDs, so a release may number the members anew.
-const OIDS: Range<u32> = 14_000..14_500;
+/// The OIDs of each extension's members. No descriptor stores one, so a release may number the members anew.
+const OIDS: [(&str, Range<u32>); 4] =
+    [("vector", 14_000..14_400), ("citext", 14_400..14_420), ("hstore", 14_420..14_440), ("ltree", 14_440..14_500)];
+/// Pseudo-types of the functions that read and write values.
+const CSTRING: u32 = 2_275;
+const INTERNAL: u32 = 2_281;
 const COMPARISONS: [(&str, &str); 6] =
     [("<", "lt"), ("<=", "le"), ("=", "eq"), ("<>", "ne"), (">=", "ge"), (">", "gt")];
 
-static MEMBERS: LazyLock<Members> = LazyLock::new(Members::new);
+static MEMBERS: LazyLock<BTreeMap<&str, Members>> =
+    LazyLock::new(|| OIDS.into_iter().map(|(extension, oids)| (extension, Members::of(extension, oids))).collect());
 
 /// The extension whose member would have this OID.
 pub fn extension_of_member(oid: u32) -> Option<&'static str> {
-    OIDS.contains(&oid).then_some(EXTENSION)
+    OIDS.iter().find(|(_, oids)| oids.contains(&oid)).map(|(extension, _)| *extension)
 }
 
 /// The rows that an extension has in a catalog, in the order of their OIDs.
 pub fn member_rows(extension: &str, table: &str) -> &'static [Vec<Value>] {
-    let rows = if extension == EXTENSION { MEMBERS.rows.get(table) } else { None };
-    rows.map_or(&[], Vec::as_slice)
+    MEMBERS.get(extension).and_then(|members| members.rows.get(table)).map_or(&[], Vec::as_slice)
 }
 
-/// The extension that has functions of this name, and their OIDs.
+/// The extensions that have functions of this name, and their OIDs.
 pub fn members_named(name: &str) -> impl Iterator<Item = (&'static str, u32)> {
-    let named = member_rows(EXTENSION, "pg_proc").iter().filter(move |row| row[1].as_str() == Some(name));
-    named.map(|row| (EXTENSION, oid_at(row, 0)))
+    let all =
+        MEMBERS.keys().flat_map(|extension| member_rows(extension, "pg_proc").iter().map(|row| (*extension, row)));
+    all.filter(move |(_, row)| row[1].as_str() == Some(name)).map(|(extension, row)| (extension, oid_at(row, 0)))
 }
 
-#[derive(Default)]
+/// The function of an extension's type whose name ends in `in`, `out`, `recv` or `send`.
+pub fn io_function(ty: &Type, end: &str) -> Option<u32> {
+    ty.extension()?;
+    members_named(&io_name(ty, end)).next().map(|(_, oid)| oid)
+}
+
+fn io_name(ty: &Type, end: &str) -> String {
+    match ty.internal_name().as_str() {
+        "citext" => format!("citext{end}"),
+        "ltxtquery" => format!("ltxtq_{end}"),
+        name => format!("{name}_{end}"),
+    }
+}
+
 struct Members {
     rows: BTreeMap<&'static str, Vec<Vec<Value>>>,
     functions: Vec<(u32, Signature)>,
-    count: u32,
+    unused: Range<u32>,
 }
 
 impl Members {
-    fn new() -> Members {
-        let mut members = Members::default();
-        for signature in [OF_VECTOR, OF_HALFVEC, OTHERS].into_iter().flatten().flat_map(Builtin::signatures) {
-            let params: Vec<u32> = signature.params.iter().map(|param| fixed(param).oid()).collect();
-            let id = members.function(bare(&signature), 'f', &params, fixed(&signature.result).oid());
-            members.functions.push((id, signature));
+    fn of(extension: &str, oids: Range<u32>) -> Members {
+        let mut members = Members { rows: BTreeMap::new(), functions: Vec::new(), unused: oids };
+        if extension == "vector" {
+            members.of_vector();
         }
-        [VECTOR.ty(), HALFVEC.ty()].iter().for_each(|ty| members.aggregates(ty));
-        for (id, signature) in members.functions.clone() {
-            members.operator(id, &signature);
-            members.cast(id, &signature);
+        for (_, base) in OF_EXTENSIONS.iter().filter(|(owner, _)| *owner == extension) {
+            members.io_functions(&base.ty());
         }
         members
     }
 
+    fn of_vector(&mut self) {
+        for signature in [OF_VECTOR, OF_HALFVEC, OTHERS].into_iter().flatten().flat_map(Builtin::signatures) {
+            let params: Vec<u32> = signature.params.iter().map(|param| fixed(param).oid()).collect();
+            let id = self.function(bare(&signature), 'f', &params, fixed(&signature.result).oid());
+            self.functions.push((id, signature));
+        }
+        [VECTOR.ty(), HALFVEC.ty()].iter().for_each(|ty| self.aggregates(ty));
+        for (id, signature) in self.functions.clone() {
+            self.operator(id, &signature);
+            self.cast(id, &signature);
+        }
+    }
+
+    /// Adds those that are not declared as functions of SQL.
+    fn io_functions(&mut self, ty: &Type) {
+        let own = ty.oid();
+        for (end, from, to) in
+            [("in", CSTRING, own), ("out", own, CSTRING), ("recv", INTERNAL, own), ("send", own, oid::BYTEA)]
+        {
+            let name = io_name(ty, end);
+            if self.functions.iter().all(|(_, signature)| bare(signature) != name) {
+                self.function(&name, 'f', &[from], to);
+            }
+        }
+    }
+
     fn next_oid(&mut self) -> u32 {
-        self.count += 1;
-        OIDS.start + self.count - 1
+        self.unused.start += 1;
+        debug_assert!(!self.unused.is_empty(), "an extension has an OID for each member");
+        self.unused.start - 1
     }
 
     /// Adds a row. A column that is not given has its usual value, or else 0.

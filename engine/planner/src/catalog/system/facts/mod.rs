@@ -18,7 +18,7 @@ mod members;
 #[cfg(test)]
 mod tests;
 
-pub use members::{extension_of_member, member_rows, members_named};
+pub use members::{extension_of_member, io_function, member_rows, members_named};
 
 use super::{PG_CATALOG_ID, by_name};
 use quorate_types::named::base::inet::{CIDR, INET};
