@@ -95,6 +95,15 @@ pub struct EngineMemory {
     pub memtables: u64,
 }
 
+/// The blocks that lookups and scans have needed since an engine was opened.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BlockLoads {
+    /// Those that were read from a file.
+    pub read: u64,
+    /// Those that were in the cache.
+    pub cached: u64,
+}
+
 /// Maximum keys that one batch of [`Engine::discard`] deletes.
 const DISCARDED: usize = 4096;
 /// Longest key that an engine on disk stores.
@@ -257,6 +266,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// An estimate of the memory that the engine holds.
     fn memory(&self) -> EngineMemory {
         EngineMemory::default()
+    }
+
+    /// The blocks that the engine has loaded; none if it keeps no tables.
+    fn block_loads(&self) -> BlockLoads {
+        BlockLoads::default()
     }
 
     /// Approximate bytes held on disk or in memory, for status displays.

@@ -524,6 +524,10 @@ impl Engine for LsmEngine {
         super::EngineMemory { cache, memtables }
     }
 
+    fn block_loads(&self) -> super::BlockLoads {
+        self.tables.block_loads()
+    }
+
     fn size(&self) -> u64 {
         let layers = self.layers();
         layers.tables.bytes() + layers.active.written() + layers.sealed.as_ref().map_or(0, |sealed| sealed.written())

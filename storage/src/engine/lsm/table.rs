@@ -15,14 +15,16 @@ use super::files::Files;
 use super::inventory::TableRecord;
 use super::misses::Misses;
 use super::{Sizes, UNPLACED, newest, sample};
-use crate::engine::Sample;
+use crate::engine::{BlockLoads, Sample};
 use crate::{Error, Keyspace, descriptors};
 use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
 use lsm_tree::table::filter::BloomConstructionPolicy;
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
 use lsm_tree::table::{Block, BlockOffset, IndexBlock, Scanner, Writer};
-use lsm_tree::{Cache, Checksum, CompressionType, DescriptorTable, GlobalTableId, InternalValue, SeqNo, UserKey};
+use lsm_tree::{
+    Cache, Checksum, CompressionType, DescriptorTable, GlobalTableId, InternalValue, Metrics, SeqNo, UserKey,
+};
 use parking_lot::Mutex;
 use std::fs::File;
 use std::io::ErrorKind;
@@ -58,6 +60,10 @@ pub(super) struct Tables {
     /// any size.
     other_blocks: Arc<Cache>,
     misses: Misses,
+    /// lsm-tree counts the blocks of lookups. Scans load theirs without it.
+    lookups: Arc<Metrics>,
+    scanned_from_files: AtomicU64,
+    scanned_from_cache: AtomicU64,
     open_files: Arc<DescriptorTable>,
     next: AtomicU64,
     /// Bytes of the filters and indexes that stay in memory while their tables are open, and the budget for them.
@@ -84,6 +90,9 @@ impl Tables {
             data_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes - cache_bytes / SIDE_CACHE)),
             other_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes / SIDE_CACHE)),
             misses: Misses::new((cache_bytes / BLOCK_BYTES as u64).min(MOST_MISSES) as usize),
+            lookups: Arc::default(),
+            scanned_from_files: AtomicU64::new(0),
+            scanned_from_cache: AtomicU64::new(0),
             open_files: Arc::new(DescriptorTable::new(descriptors::tables(descriptors::limit()))),
             next: AtomicU64::new(found.iter().max().map_or(1, |last| last + 1)),
             resident: AtomicU64::new(0),
@@ -91,6 +100,13 @@ impl Tables {
             unused: Mutex::new(found),
             marks: Marks::new(directory),
         })
+    }
+
+    pub(super) fn block_loads(&self) -> BlockLoads {
+        BlockLoads {
+            read: self.lookups.block_load_io_count() as u64 + self.scanned_from_files.load(Ordering::Relaxed),
+            cached: self.lookups.block_load_cached_count() as u64 + self.scanned_from_cache.load(Ordering::Relaxed),
+        }
     }
 
     /// Bytes of the cached blocks, and of the filters and indexes that stay in memory.
@@ -120,7 +136,8 @@ impl Tables {
         let path = self.path(id);
         let open = || {
             let (blocks, files) = (blocks.clone(), Some(self.open_files.clone()));
-            lsm_tree::Table::recover(path.clone(), Checksum::from_raw(checksum), 0, TREE, blocks, files, true, true)
+            let (checksum, lookups) = (Checksum::from_raw(checksum), self.lookups.clone());
+            lsm_tree::Table::recover(path.clone(), checksum, 0, TREE, blocks, files, true, true, lookups)
         };
         // lsm-tree asserts some of what it reads from a table's metadata: a panic here is damage.
         let opened = catch_unwind(AssertUnwindSafe(open));
@@ -248,6 +265,14 @@ impl Table {
     /// The table's id in the caches of blocks and of open files.
     pub(super) fn cache_id(&self) -> GlobalTableId {
         (TREE, self.id).into()
+    }
+
+    /// A block that a scan needs, if the cache has it.
+    pub(super) fn cached_block(&self, offset: BlockOffset) -> lsm_tree::Result<Option<Block>> {
+        let block = self.inner()?.cache.get_block(self.cache_id(), offset);
+        let count = if block.is_some() { &self.tables.scanned_from_cache } else { &self.tables.scanned_from_files };
+        count.fetch_add(1, Ordering::Relaxed);
+        Ok(block)
     }
 
     /// Caches a block that a scan has read from the file.

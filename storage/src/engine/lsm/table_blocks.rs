@@ -78,7 +78,7 @@ impl TableBlocks {
         compression: CompressionType,
         ahead: Option<&KeyedBlockHandle>,
     ) -> lsm_tree::Result<Block> {
-        if let Some(block) = self.table.inner()?.cache.get_block(self.table.cache_id(), handle.offset()) {
+        if let Some(block) = self.table.cached_block(handle.offset())? {
             return Ok(block);
         }
         let block = Block::from_reader(&mut self.stored(handle, ahead)?, compression)?;

@@ -354,3 +354,25 @@ fn a_flush_that_two_threads_share_keeps_every_key() {
         assert!(pairs.eq((0..5_000_u32).map(|key| (key.to_be_bytes().to_vec(), key as u8))));
     }
 }
+
+#[test]
+fn lookups_and_scans_count_their_blocks() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = open(dir.path()).unwrap();
+    engine.write((0..600).map(|i| put(Keyspace::Data, i, &[i as u8; 50])).collect()).unwrap();
+    engine.persist().unwrap();
+    drop(engine);
+    let engine = open(dir.path()).unwrap();
+    let added = |read: &dyn Fn()| {
+        let before = engine.block_loads();
+        read();
+        (engine.block_loads().read - before.read, engine.block_loads().cached - before.cached)
+    };
+    let get = |key: u32| assert!(engine.get(Keyspace::Data, &key.to_be_bytes()).unwrap().is_some());
+    assert_eq!(added(&|| get(300)), (1, 0));
+    assert_eq!(added(&|| get(301)), (0, 1), "the neighbour is in the same block");
+    let scan = || assert_eq!(engine.scan(Keyspace::Data, &all()).count(), 600);
+    let (read, cached) = added(&scan);
+    assert!(read > 1 && cached == 1, "{read} blocks read, {cached} cached");
+    assert_eq!(added(&scan), (0, read + 1));
+}
