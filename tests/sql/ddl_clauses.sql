@@ -240,12 +240,8 @@ CREATE INDEX CONCURRENTLY fast_a ON fast (a) WITH (fillfactor = 70)
 ----
 CREATE INDEX
 
--- differs: a notice says that the index is not marked
 ALTER TABLE fast CLUSTER ON fast_a
 ----
-NOTICE: the index is not marked for CLUSTER: a table is always stored in the order of its primary key
-ALTER TABLE
----- PostgreSQL
 ALTER TABLE
 
 DROP INDEX CONCURRENTLY fast_a

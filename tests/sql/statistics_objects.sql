@@ -184,6 +184,17 @@ ALTER INDEX
 CREATE SEQUENCE
 ALTER SEQUENCE
 
+-- The index that CLUSTER names is marked, also after it is rebuilt. A copy of the table has no mark.
+CREATE VIEW marked AS SELECT string_agg(indexrelid::regclass::text, ' ') AS name FROM pg_index WHERE indisclustered;
+TABLE marked; CLUSTER message USING by_team; TABLE marked; CREATE TABLE draft (LIKE message INCLUDING INDEXES)
+----
+
+REINDEX INDEX CONCURRENTLY by_team
+----
+
+TABLE marked; ALTER TABLE message SET WITHOUT CLUSTER; TABLE marked; DROP TABLE draft; DROP VIEW marked
+----
+
 BEGIN READ ONLY; CHECKPOINT; COMMIT
 ----
 BEGIN

@@ -152,6 +152,9 @@ INSERT INTO shop.visit (day, branch, minutes) VALUES ('2025-05-05', 'Rome', 9), 
 INSERT INTO shop.rating SELECT day, branch, id FROM shop.visit ORDER BY id;
 CREATE FUNCTION shop.keep_visit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
 CREATE TRIGGER kept BEFORE UPDATE ON shop.visit FOR EACH ROW EXECUTE FUNCTION shop.keep_visit();
+ALTER TABLE shop.visit_new DISABLE TRIGGER kept;
+ALTER TABLE shop.visit_north ENABLE TRIGGER kept;
+ALTER TABLE shop.note CLUSTER ON note_pkey;
 ALTER TABLE shop.visit ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 CREATE POLICY own_branch ON shop.visit TO clerk USING (branch = current_setting('shop.branch'));
 CREATE POLICY short ON shop.visit AS RESTRICTIVE FOR UPDATE USING (true) WITH CHECK (minutes < 600);

@@ -127,6 +127,7 @@ async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) 
         AlterAction::EnableRowSecurity(enabled) => table.security.enabled = *enabled,
         AlterAction::ForceRowSecurity(forced) => table.security.forced = *forced,
         AlterAction::SetOptions { index, options } => table.set_options(*index, options),
+        AlterAction::SetClustered(index) => table.set_clustered(index.as_deref()),
         AlterAction::SetReplicaIdentity { identity, index } => table.set_identity(*identity, index.as_deref()),
         AlterAction::SetLogged(logged) => super::temporary::set_logged(writer, &mut table, *logged)?,
         AlterAction::RenameConstraint { from, to } => rename_constraint(&mut table, from, to)?,

@@ -1,9 +1,8 @@
 //! The actions of ALTER TABLE that change how keys are enforced.
 
 use super::writer::Writer;
-use super::{alter, create};
+use super::{alter, create, trigger_switch};
 use crate::eval::Env;
-use quorate_planner::catalog::trigger::Firing;
 use quorate_planner::catalog::{Index, Table, TableId};
 use quorate_planner::plan::Ddl;
 use quorate_planner::plan::ddl::{AlterAction, KeyChange};
@@ -12,15 +11,12 @@ use quorate_types::error::{Error, Result, SqlState};
 
 /// Carries out one action.
 pub async fn apply(writer: &mut Writer<'_, '_>, id: TableId, change: &KeyChange) -> Result<()> {
-    let mut table = writer.table(id)?.as_ref().clone();
-    if let KeyChange::Suspend(suspended) = change {
-        let firing = if *suspended { Firing::Disabled } else { Firing::Origin };
-        table.triggers.iter_mut().for_each(|trigger| trigger.firing = firing);
+    if let Some((trigger, firing)) = change.switched() {
+        trigger_switch::set(writer, id, trigger, firing).await?;
     }
+    let mut table = writer.table(id)?.as_ref().clone();
     match change {
-        KeyChange::Triggers(id, firing) => {
-            table.triggers.iter_mut().filter(|it| id.is_none_or(|id| id == it.id)).for_each(|it| it.firing = *firing);
-        }
+        KeyChange::Triggers(..) => return Ok(()),
         KeyChange::SetDeferral { name, deferral } => {
             table.foreign_keys.iter_mut().filter(|key| key.name == *name).for_each(|key| key.deferral = *deferral);
         }

@@ -58,6 +58,7 @@ mod schema_elements;
 mod split;
 mod statistics_object;
 mod temporary;
+mod trigger_switch;
 mod truncate;
 mod undrop;
 pub(crate) mod user_type;

@@ -85,8 +85,15 @@ pub async fn reindex(context: &mut Context<'_>, indexes: &[(Arc<Table>, NewIndex
                 .chain((1..).map(|number: u32| number.to_string()))
                 .map(|end| format!("{stem}_ccnew{end}"));
             let name = names.find(|name| catalog.relation_in(table.schema, name).is_none()).unwrap_or_default();
-            let second =
-                Index { id: IndexId(0), name, constraint: false, parent: None, is_identity: false, ..index.clone() };
+            let second = Index {
+                id: IndexId(0),
+                name,
+                constraint: false,
+                parent: None,
+                is_identity: false,
+                is_clustered: false,
+                ..index.clone()
+            };
             let (guard, built) = build(context, &table, &second, Command::ReindexConcurrently).await?;
             (new.id, new.ready, unfinished) = (built.id, true, Some(guard));
         }

@@ -10,7 +10,7 @@ use crate::settings::{canonical, joined, unknown_setting};
 use quorate_planner::binder::bind_triggers;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::routine::{Aggregate, Routine};
-use quorate_planner::catalog::trigger::{Events, Timing, Trigger};
+use quorate_planner::catalog::trigger::{Events, Firing, Timing, Trigger};
 use quorate_planner::catalog::{CatalogView, Descriptor, Table, system};
 use quorate_planner::plan::{Ddl, RoutineCall, RoutineChange};
 use quorate_types::error::{Error, Result, SqlState};
@@ -21,7 +21,7 @@ pub async fn apply(writer: &mut Writer<'_, '_>, change: &RoutineChange) -> Resul
         RoutineChange::Put { routine, settings, check } => {
             put(writer, Routine::clone(routine), settings, check.as_ref()).await
         }
-        RoutineChange::Triggers(table, triggers) => {
+        RoutineChange::Triggers { table, triggers, replaced } => {
             let before = writer.table(*table)?;
             let mut table = Table { triggers: triggers.clone(), ..Table::clone(&before) };
             for trigger in &mut table.triggers {
@@ -33,6 +33,9 @@ pub async fn apply(writer: &mut Writer<'_, '_>, change: &RoutineChange) -> Resul
                 }
             }
             writer.put_table(table).await?;
+            if replaced.is_some() {
+                Box::pin(super::trigger_switch::set_below(writer, before.id, *replaced, Firing::Origin)).await?;
+            }
             let level = |all: &[Trigger], name: &str| all.iter().find(|it| it.name == name).map(|it| it.for_each_row);
             let is_new = |name: &str| level(triggers, name) != level(&before.triggers, name);
             super::partition::refuse_equal_triggers(writer, before.id, is_new)

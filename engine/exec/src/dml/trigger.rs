@@ -95,7 +95,9 @@ impl Firing {
     fn all(env: &Env, triggers: &Arc<Triggers>, event: Events, timing: Timing, for_each_row: bool) -> Vec<Firing> {
         let is_replica = env.settings.derived().is_replica;
         let fires = |it: &Trigger| {
-            it.events.has(event) && (it.timing, it.for_each_row) == (timing, for_each_row) && it.is_enabled(is_replica)
+            it.events.has(event)
+                && (it.timing, it.for_each_row) == (timing, for_each_row)
+                && it.firing.is_enabled(is_replica)
         };
         let places = (0..triggers.list.len()).filter(|place| fires(&triggers.list[*place].trigger));
         let (authority, actor) = env.issuer();

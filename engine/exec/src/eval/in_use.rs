@@ -100,6 +100,7 @@ fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
         security: _,
         view: _,
         triggers: _,
+        switches: _,
     } = &**after;
     let has_layout = || (columns, primary, indexes) == (&before.columns, &before.primary, &before.indexes);
     let has_place = || (partitioning, partition_of) == (&before.partitioning, &before.partition_of);

@@ -126,7 +126,10 @@ pub fn trigger_action(env: &Env, trigger: &Trigger) -> String {
 
 /// CREATE TRIGGER; `None` if no trigger has this OID.
 pub fn trigger_definition(env: &Env, oid: u32, pretty: bool) -> Option<String> {
-    let (table, trigger) = env.facts.catalog.trigger(oid)?;
+    let catalog = &env.facts.catalog;
+    let own = catalog.trigger(oid).map(|(table, trigger)| (table.id, table, trigger));
+    let (on, table, trigger) =
+        own.or_else(|| catalog.switched_trigger(oid).map(|(partition, it)| (partition.id, it.owner, it.trigger)))?;
     let event = |(event, name): (Events, &str)| match event == Events::UPDATE && !trigger.columns.is_empty() {
         true => format!("{name} OF {}", column_list(table, trigger.columns.iter().copied())),
         false => name.to_owned(),
@@ -137,7 +140,7 @@ pub fn trigger_definition(env: &Env, oid: u32, pretty: bool) -> Option<String> {
         trigger.timing.words().to_owned(),
         trigger.events.each().map(event).collect::<Vec<_>>().join(" OR "),
         "ON".to_owned(),
-        spelled_name(&env.facts.catalog, pretty.then_some(&*env.facts.search_path), ObjectKind::Relation, table.id.0)?,
+        spelled_name(catalog, pretty.then_some(&*env.facts.search_path), ObjectKind::Relation, on.0)?,
     ];
     words.extend(trigger.deferral.map(|deferral| {
         match deferral {

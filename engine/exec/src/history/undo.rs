@@ -21,7 +21,7 @@ use crate::memory::MemoryCharge;
 use bytes::Bytes;
 use quorate_planner::binder::{UndoRules, bind_undo_rules};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::trigger::Events;
+use quorate_planner::catalog::trigger::{Events, Inherited, Trigger};
 use quorate_planner::catalog::{CatalogView, RoleId, Table, TableId};
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::needs::{denied_object, denied_owner};
@@ -275,8 +275,13 @@ impl Target {
 
 /// The writes to a table that would fire a trigger, of it or of a table above it, which the current role does not own.
 fn watched_writes(env: &Env, catalog: &CatalogView, table: &Table) -> Rights {
-    let of_others = lineage(catalog, table).filter(|it| !env.facts.actor.owns(catalog, ObjectClass::Table, it.id.0));
-    let triggers = of_others.flat_map(|it| &it.triggers).filter(|it| it.is_enabled(env.settings.derived().is_replica));
+    let is_foreign = |owner: &Table| !env.facts.actor.owns(catalog, ObjectClass::Table, owner.id.0);
+    let inherited = catalog.inherited_triggers(table);
+    let firing = |trigger: &Trigger| {
+        inherited.iter().find(|it| it.trigger.id == trigger.id).map_or(trigger.firing, Inherited::firing)
+    };
+    let triggers = lineage(catalog, table).filter(|it| is_foreign(it)).flat_map(|it| &it.triggers);
+    let triggers = triggers.filter(|it| firing(it).is_enabled(env.settings.derived().is_replica));
     let events = Events(triggers.fold(0, |events, trigger| events | trigger.events.0));
     let writes = [(Events::INSERT, Rights::INSERT), (Events::UPDATE, Rights::UPDATE), (Events::DELETE, Rights::DELETE)];
     writes.into_iter().filter(|(event, _)| events.has(*event)).map(|(_, right)| right).fold(Rights::NONE, Rights::and)

@@ -174,9 +174,7 @@ fn classes(rows: &mut Rows<'_>) {
                 view: table.view.as_deref(),
                 checks: table.checks.len(),
                 has_index: named_indexes(&table).next().is_some(),
-                has_triggers: !table.triggers.is_empty()
-                    || !table.foreign_keys.is_empty()
-                    || !table.referenced_by.is_empty(),
+                has_triggers: super::routines::has_triggers(rows.env, &table),
                 ..own
             },
         );

@@ -154,6 +154,12 @@ fn of_table(rows: &mut Rows<'_>, table: &Table) {
     for trigger in &table.triggers {
         depends(rows, (super::routines::PG_TRIGGER, trigger.id, 0), (CLASS, table.id.0, 0), 'a');
     }
+    for inherited in rows.env.facts.catalog.inherited_triggers(table) {
+        let Some(switch) = inherited.switch else { continue };
+        let own = (super::routines::PG_TRIGGER, switch.id, 0);
+        depends(rows, own, (super::routines::PG_TRIGGER, inherited.above.0, 0), 'P');
+        depends(rows, own, (CLASS, table.id.0, 0), 'S');
+    }
     if !wants(rows, CONSTRAINT) {
         return;
     }

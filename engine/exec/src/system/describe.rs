@@ -24,7 +24,8 @@ impl Describer<'_> {
         if let Some(routine) = self.view.routine(id) {
             return format!("function {}", self.view.routine_signature(&self.env.facts.search_path, routine));
         }
-        if let Some((table, trigger)) = self.view.trigger(id) {
+        let switched = || self.view.switched_trigger(id).map(|(table, it)| (table, it.trigger));
+        if let Some((table, trigger)) = self.view.trigger(id).or_else(switched) {
             return format!("trigger {} on {}", trigger.name, self.holder(table.id.0));
         }
         match (self.view.relation(id), self.view.descriptor(id)) {
@@ -83,7 +84,9 @@ impl Describer<'_> {
             }
             "pg_constraint" => self.constraint(id).filter(|_| self.policy(id).is_none()),
             "pg_policy" => self.policy(id),
-            "pg_trigger" => self.view.trigger(id).map(|_| self.holder(id)),
+            "pg_trigger" => {
+                (self.view.trigger(id).is_some() || self.view.switched_trigger(id).is_some()).then(|| self.holder(id))
+            }
             "pg_proc" => named("function", self.env.types.names.as_ref().and_then(|names| names.signature_of(id))),
             "pg_operator" => named("operator", self.env.types.names.as_ref().and_then(|it| it.operator_signature(id))),
             "pg_cast" => {

@@ -61,7 +61,7 @@ fn indexes(rows: &mut Rows<'_>, table: &Table) {
             ("indisprimary", Value::Bool(table.is_primary_key(index))),
             ("indisexclusion", Value::Bool(!index.exclusion.is_empty())),
             ("indimmediate", Value::Bool(!index.deferral.is_deferrable())),
-            ("indisclustered", Value::Bool(false)),
+            ("indisclustered", Value::Bool(index.is_clustered)),
             ("indisvalid", Value::Bool(index.ready)),
             ("indcheckxmin", Value::Bool(false)),
             ("indisready", Value::Bool(true)),

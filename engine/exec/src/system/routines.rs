@@ -3,12 +3,13 @@
 use super::classes::number;
 use super::indexes::vector;
 use super::{OWNER, Rows, int2, letter, oid, rights, text};
+use crate::eval::Env;
 use crate::function::{parameter_default, trigger_condition};
 use quorate_planner::binder::body_text;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::routine::{Language, Mode, Parameter, Routine};
-use quorate_planner::catalog::trigger::{Firing, Timing, Trigger};
-use quorate_planner::catalog::{Deferral, Table, system};
+use quorate_planner::catalog::trigger::{Firing, Switch, Timing, Trigger};
+use quorate_planner::catalog::{ColumnId, Deferral, Table, system};
 use quorate_planner::plan::Volatility;
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -32,7 +33,12 @@ pub fn fill(rows: &mut Rows<'_>) {
         "pg_aggregate" => facts.catalog.routines(facts.database_id).for_each(|routine| aggregate_row(rows, routine)),
         "pg_trigger" => {
             for table in rows.asked.relations(rows.env).tables {
-                table.triggers.iter().for_each(|trigger| trigger_row(rows, &table, trigger));
+                table.triggers.iter().for_each(|trigger| trigger_row(rows, &table, trigger, (&table, 0)));
+                for inherited in facts.catalog.inherited_triggers(&table) {
+                    let Some(Switch { id, firing, .. }) = inherited.switch else { continue };
+                    let own = Trigger { id, firing, ..inherited.trigger.clone() };
+                    trigger_row(rows, &table, &own, (inherited.owner, inherited.above.0));
+                }
             }
         }
         "pg_language" => rows.push([
@@ -167,7 +173,18 @@ fn aggregate_row(rows: &mut Rows<'_>, routine: &Routine) {
     ]);
 }
 
-fn trigger_row(rows: &mut Rows<'_>, table: &Table, trigger: &Trigger) {
+/// `relhastriggers`. In PostgreSQL, triggers also enforce foreign keys.
+pub(super) fn has_triggers(env: &Env, table: &Table) -> bool {
+    let has_keys = !table.foreign_keys.is_empty() || !table.referenced_by.is_empty();
+    has_keys || !table.triggers.is_empty() || !env.facts.catalog.inherited_triggers(table).is_empty()
+}
+
+/// `owner` is the table that defines the trigger. If that is above `table`, `parent` is the OID of the trigger's next row there.
+fn trigger_row(rows: &mut Rows<'_>, table: &Table, trigger: &Trigger, (owner, parent): (&Table, u32)) {
+    let own_column = |id: &ColumnId| {
+        let name = &owner.column(*id)?.name;
+        table.columns.iter().find(|own| own.name == *name).map(|own| Value::Int2(number(own.id)))
+    };
     let timing = match trigger.timing {
         Timing::After => 0,
         Timing::Before => 2,
@@ -183,7 +200,7 @@ fn trigger_row(rows: &mut Rows<'_>, table: &Table, trigger: &Trigger) {
     rows.push([
         ("oid", oid(trigger.id)),
         ("tgrelid", oid(table.id.0)),
-        ("tgparentid", oid(0)),
+        ("tgparentid", oid(parent)),
         ("tgname", text(&trigger.name)),
         ("tgfoid", oid(trigger.function)),
         ("tgtype", Value::Int2(i16::from(trigger.for_each_row) | timing | i16::from(trigger.events.0))),
@@ -191,13 +208,13 @@ fn trigger_row(rows: &mut Rows<'_>, table: &Table, trigger: &Trigger) {
         ("tgisinternal", Value::Bool(false)),
         ("tgconstrrelid", oid(0)),
         ("tgconstrindid", oid(0)),
-        ("tgconstraint", oid(trigger.deferral.map_or(0, |_| trigger.id))),
+        ("tgconstraint", oid(trigger.deferral.filter(|_| parent == 0).map_or(0, |_| trigger.id))),
         ("tgdeferrable", Value::Bool(trigger.deferral.is_some_and(Deferral::is_deferrable))),
         ("tginitdeferred", Value::Bool(trigger.deferral == Some(Deferral::Deferred))),
         ("tgnargs", int2(trigger.arguments.len())),
-        ("tgattr", vector(Type::Int2, trigger.columns.iter().map(|id| Value::Int2(number(*id))))),
+        ("tgattr", vector(Type::Int2, trigger.columns.iter().filter_map(own_column))),
         ("tgargs", Value::bytea(&arguments)),
-        ("tgqual", rows.if_wanted("tgqual", || trigger_condition(rows.env, table, trigger, false).into())),
+        ("tgqual", rows.if_wanted("tgqual", || trigger_condition(rows.env, owner, trigger, false).into())),
         ("tgoldtable", trigger.old_table.as_deref().into()),
         ("tgnewtable", trigger.new_table.as_deref().into()),
     ]);

@@ -15,7 +15,12 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
         "pg_sequences" => rows.asked.relations(rows.env).sequences.iter().for_each(|it| sequence_view(rows, it)),
         "pg_tables" => tables(rows),
         "pg_indexes" => indexes(rows),
-        "pg_statio_user_tables" | "pg_statio_all_tables" => table_counters(rows),
+        "pg_statio_user_tables" => table_counters(rows),
+        "pg_statio_sys_tables" | "pg_stat_sys_tables" => system_counters(rows),
+        "pg_statio_all_tables" => {
+            system_counters(rows);
+            table_counters(rows);
+        }
         "pg_statio_user_indexes" | "pg_statio_all_indexes" => index_counters(rows),
         "pg_statio_user_sequences" | "pg_statio_all_sequences" => sequence_counters(rows),
         _ => return false,
@@ -78,8 +83,7 @@ fn tables(rows: &mut Rows<'_>) {
         table_view(rows, table.oid, [schema, table.name], false, false);
     }
     for table in relations.tables.iter().filter(|table| table.view.is_none()) {
-        let has_triggers =
-            !table.triggers.is_empty() || !table.foreign_keys.is_empty() || !table.referenced_by.is_empty();
+        let has_triggers = super::routines::has_triggers(rows.env, table);
         let has_indexes = named_indexes(table).next().is_some();
         let name = [schema_name(rows.env, table.schema), &table.name];
         table_view(rows, table.id.0, name, has_indexes, has_triggers);
@@ -121,6 +125,14 @@ fn table_counters(rows: &mut Rows<'_>) {
             ("schemaname", text(schema_name(rows.env, table.schema))),
             ("relname", text(&table.name)),
         ]);
+    }
+}
+
+/// The system tables by name; their reads are not counted.
+pub fn system_counters(rows: &mut Rows<'_>) {
+    for table in rows.asked.relations(rows.env).system.iter().filter(|table| !table.is_view) {
+        let schema = text(schema_name(rows.env, table.schema));
+        rows.push([("relid", oid(table.oid)), ("schemaname", schema), ("relname", text(table.name))]);
     }
 }
 

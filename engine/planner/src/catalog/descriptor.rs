@@ -145,6 +145,8 @@ pub struct Table {
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
     pub triggers: Vec<super::trigger::Trigger>,
+    /// In a partition, the inherited triggers that fire otherwise than in its parent.
+    pub switches: Vec<super::trigger::Switch>,
     pub options: StorageOptions,
     /// The declared replica identity. [`super::CatalogView::replica_identity`] has the one in effect.
     pub identity: super::ReplicaIdentity,
@@ -176,7 +178,7 @@ tagged! {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
         40 partitioning, 41 partition_of, 42 security, 43 links, 44 options, 45 identity, 46 provenance, 47 group,
-        20 view, 30 triggers,
+        20 view, 30 triggers, 48 switches,
     }
 }
 
@@ -318,13 +320,15 @@ pub struct Index {
     pub is_identity: bool,
     /// The number of elements in each key of a vector index; 0 for other indexes.
     pub dimensions: u32,
+    /// CLUSTER has named it. The mark is kept for dumps, and has no effect.
+    pub is_clustered: bool,
 }
 
 tagged! {
     struct Index {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
         8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 40 key_version,
-        30 parent, 41 has_shapes, 42 exclusion, 43 options, 44 is_identity, 45 dimensions,
+        30 parent, 41 has_shapes, 42 exclusion, 43 options, 44 is_identity, 45 dimensions, 46 is_clustered,
     }
 }
 

@@ -352,6 +352,13 @@ impl Index {
 }
 
 impl Table {
+    /// Marks the index of this name for CLUSTER, and no other.
+    pub fn set_clustered(&mut self, index: Option<&str>) {
+        for own in std::iter::once(&mut self.primary).chain(&mut self.indexes) {
+            own.is_clustered = Some(own.name.as_str()) == index;
+        }
+    }
+
     /// The index of the PRIMARY KEY, if there is one.
     pub fn primary_key(&self) -> Option<&Index> {
         if self.has_primary_key() { Some(&self.primary) } else { self.indexes.iter().find(|index| index.primary_key) }

@@ -343,7 +343,7 @@ impl Described for Table {
     }
 
     fn triggers(&self) -> Vec<u32> {
-        self.triggers.iter().map(|trigger| trigger.id).collect()
+        self.triggers.iter().map(|trigger| trigger.id).chain(self.switches.iter().map(|switch| switch.id)).collect()
     }
 
     fn remove(&mut self, Object { id, part }: Object) {

@@ -386,6 +386,13 @@ fn place_of_hash(partitions: &[Arc<Partition>], hash: u64) -> Option<usize> {
 }
 
 impl Table {
+    /// Makes a partition a table by itself.
+    pub fn leave_parent(&mut self) {
+        self.partition_of = None;
+        self.switches.clear();
+        std::iter::once(&mut self.primary).chain(&mut self.indexes).for_each(|index| index.parent = None);
+    }
+
     /// The id that a column of another table of the same tree has here.
     pub fn same_column(&self, other: &Table, id: ColumnId) -> ColumnId {
         let place = other.column(id).and_then(|column| self.place_of_name(&column.name));
@@ -404,7 +411,7 @@ impl Table {
 
     /// An index of another table of the same tree, over the columns of this one.
     pub fn same_index(&self, other: &Table, index: &Index) -> Index {
-        let mut index = Index { is_identity: false, ..index.clone() };
+        let mut index = Index { is_identity: false, is_clustered: false, ..index.clone() };
         index.columns.iter_mut().for_each(|key| key.column = self.same_column(other, key.column));
         index.include.iter_mut().for_each(|column| *column = self.same_column(other, *column));
         index.texts_mut().for_each(|text| *text = text.with_columns(&|id| self.same_column(other, id)));
@@ -442,11 +449,6 @@ impl CatalogView {
     /// The tables that store the rows of a table: itself, unless it is partitioned.
     pub fn leaves_of(&self, table: &Arc<Table>) -> Vec<Arc<Table>> {
         self.partition_tree(table).into_iter().filter(|table| table.partitioning.is_none()).collect()
-    }
-
-    /// Whether a table above this one has a row trigger of this name, which then fires here too.
-    pub fn inherits_trigger(&self, table: &Table, name: &str) -> bool {
-        self.ancestors(table).flat_map(|above| &above.triggers).any(|it| it.for_each_row && it.name == name)
     }
 
     /// The bound of a partition.

@@ -50,17 +50,47 @@ pub enum Firing {
 
 tagged! { enum Firing { 0 Origin, 1 Disabled, 2 Replica, 3 Always } }
 
-impl Trigger {
-    /// Whether it fires in a session of this role.
-    pub fn is_enabled(&self, is_replica: bool) -> bool {
-        match self.firing {
+impl Firing {
+    /// Whether a trigger fires in a session of this role.
+    pub fn is_enabled(self, is_replica: bool) -> bool {
+        match self {
             Firing::Origin => !is_replica,
             Firing::Replica => is_replica,
             Firing::Always => true,
             Firing::Disabled => false,
         }
     }
+}
 
+/// The state of an inherited row trigger in a partition and the tables below that. One whose trigger is gone has no effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Switch {
+    /// Its OID in `pg_trigger`.
+    pub id: u32,
+    pub trigger: u32,
+    pub firing: Firing,
+}
+
+tagged! { struct Switch { 1 id, 2 trigger, 3 firing } }
+
+/// A row trigger as a partition has it from a table above.
+#[derive(Clone, Copy, Debug)]
+pub struct Inherited<'c> {
+    pub owner: &'c Arc<Table>,
+    pub trigger: &'c Trigger,
+    /// The id and the state that it has in the partition's parent.
+    pub above: (u32, Firing),
+    pub switch: Option<Switch>,
+}
+
+impl Inherited<'_> {
+    /// Its state in the partition.
+    pub fn firing(&self) -> Firing {
+        self.switch.map_or(self.above.1, |switch| switch.firing)
+    }
+}
+
+impl Trigger {
     /// The edges to its function, and to the objects that it names.
     pub(super) fn uses(&self, table: &Table) -> Vec<Dependency> {
         let user = Object::whole(self.id);
@@ -80,9 +110,33 @@ impl Table {
     pub fn has_instead(&self, event: Events) -> bool {
         self.triggers.iter().any(|trigger| trigger.timing == Timing::Instead && trigger.events.has(event))
     }
+
+    fn switch_of(&self, trigger: &Trigger) -> Option<Switch> {
+        self.switches.iter().find(|switch| switch.trigger == trigger.id).copied()
+    }
 }
 
 impl CatalogView {
+    /// The row triggers of the tables above this one, which fire here too.
+    pub fn inherited_triggers<'c>(&'c self, table: &Table) -> Vec<Inherited<'c>> {
+        let mut all = Vec::new();
+        for (distance, owner) in self.ancestors(table).enumerate() {
+            for trigger in owner.triggers.iter().filter(|trigger| trigger.for_each_row) {
+                let nearest = self.ancestors(table).take(distance).find_map(|between| between.switch_of(trigger));
+                let above = nearest.map_or((trigger.id, trigger.firing), |switch| (switch.id, switch.firing));
+                all.push(Inherited { owner, trigger, above, switch: table.switch_of(trigger) });
+            }
+        }
+        all
+    }
+
+    /// The partition whose switch has this OID, and the trigger of that switch.
+    pub fn switched_trigger(&self, id: u32) -> Option<(&Arc<Table>, Inherited<'_>)> {
+        let table = self.table_of_constraint(id)?;
+        let mut all = self.inherited_triggers(table).into_iter();
+        Some((table, all.find(|it| it.switch.is_some_and(|switch| switch.id == id))?))
+    }
+
     /// The trigger with this OID, and its table.
     pub fn trigger(&self, id: u32) -> Option<(&Arc<Table>, &Trigger)> {
         let table = self.table_of_constraint(id)?;

@@ -7,6 +7,7 @@ use super::expr::Expr;
 use super::node::Node;
 use super::rules::ForeignKeyLink;
 use crate::catalog::acl::ObjectClass;
+use crate::catalog::trigger::Firing;
 use crate::catalog::{
     Column, ColumnId, Database, DatabaseId, Deferral, ForeignKey, ForeignKeyRule, Identity, Index, IndexId, Object,
     Persistence, Relation, SchemaId, SequenceId, SequenceOptions, Stored, Table, TableId, View,
@@ -308,7 +309,7 @@ impl AlterAction {
     pub fn spares_partitions(&self) -> bool {
         use AlterAction::{EnableRowSecurity, ForceRowSecurity, SetLogged, SetOptions, SetOwner, SetReplicaIdentity};
         matches!(self, EnableRowSecurity(_) | ForceRowSecurity(_) | SetLogged(_) | SetOptions { .. } | SetOwner(_))
-            || matches!(self, SetReplicaIdentity { .. })
+            || matches!(self, SetReplicaIdentity { .. } | AlterAction::SetClustered(_))
     }
 }
 
@@ -319,13 +320,22 @@ pub enum KeyChange {
     SetDeferral { name: String, deferral: Deferral },
     /// DISABLE TRIGGER ALL, or ENABLE.
     Suspend(bool),
-    /// ENABLE or DISABLE of the trigger with this id, or of all that users made.
-    Triggers(Option<u32>, crate::catalog::trigger::Firing),
+    /// ENABLE or DISABLE of the trigger with this id, which may be inherited, or of all that users made.
+    Triggers(Option<u32>, Firing),
     /// ADD CONSTRAINT ... USING INDEX: the name of the index, and the index as it will be. Its id may change before.
     Adopt(String, Box<Index>),
 }
 
 impl KeyChange {
+    /// The trigger that it enables or disables, or `None` for all, and their new state.
+    pub fn switched(&self) -> Option<(Option<u32>, Firing)> {
+        match self {
+            KeyChange::Triggers(id, firing) => Some((*id, *firing)),
+            KeyChange::Suspend(suspended) => Some((None, if *suspended { Firing::Disabled } else { Firing::Origin })),
+            KeyChange::SetDeferral { .. } | KeyChange::Adopt(..) => None,
+        }
+    }
+
     /// Whether the entries are rewritten: primary and deferrable keys are laid out differently from a unique index.
     pub fn builds(&self) -> bool {
         matches!(self, KeyChange::Adopt(_, key) if key.primary_key || key.deferral.is_deferrable())
@@ -424,6 +434,8 @@ pub enum AlterAction {
     ForceRowSecurity(bool),
     /// REPLICA IDENTITY, with the name of the index after USING INDEX.
     SetReplicaIdentity { identity: crate::catalog::ReplicaIdentity, index: Option<String> },
+    /// CLUSTER ON the index of this name, or SET WITHOUT CLUSTER.
+    SetClustered(Option<String>),
     /// ADD COLUMN.
     AddColumn {
         /// The column, with the next id of the table.

@@ -141,5 +141,10 @@ pub enum RoutineChange {
         check: Option<RoutineCall>,
     },
     /// All the triggers that a table has from now on.
-    Triggers(TableId, Vec<Trigger>),
+    Triggers {
+        table: TableId,
+        triggers: Vec<Trigger>,
+        /// The one that OR REPLACE defines anew, and so enables in all partitions.
+        replaced: Option<u32>,
+    },
 }

@@ -130,7 +130,7 @@ impl Session {
         let planned = self.plan_of(&prepared)?;
         let PlanBody::CopyFrom(copy) = &planned.program.plan.body else { return Ok(false) };
         let mut triggers = copy.insert.rules.all_triggers().flat_map(|triggers| &triggers.list);
-        Ok(triggers.any(|bound| bound.trigger.is_enabled(self.settings.derived().is_replica)))
+        Ok(triggers.any(|bound| bound.trigger.firing.is_enabled(self.settings.derived().is_replica)))
     }
 
     async fn statement_for(&mut self, target: &mut Target) -> Result<Arc<Prepared>> {
@@ -189,8 +189,9 @@ impl Session {
     fn with_truncate_triggers(&self, tables: &[TableId]) -> Result<Vec<TableId>> {
         let view = self.view()?;
         let all = tables.iter().filter_map(|table| view.table(*table)).flat_map(|table| view.partition_tree(table));
-        let firing =
-            all.filter(|table| table.triggers.iter().any(|it| it.events.has(Events::TRUNCATE) && it.is_enabled(true)));
+        let firing = all.filter(|table| {
+            table.triggers.iter().any(|it| it.events.has(Events::TRUNCATE) && it.firing.is_enabled(true))
+        });
         Ok(firing.map(|table| table.id).collect())
     }
 

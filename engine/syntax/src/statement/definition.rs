@@ -207,8 +207,8 @@ pub enum TableAction {
     /// An action that only tunes PostgreSQL's storage or statistics, and has no effect here. It holds the column, if it
     /// names one.
     StorageHint(Option<ast::Ident>),
-    /// CLUSTER ON this index.
-    ClusterOn(String),
+    /// CLUSTER ON this index, or SET WITHOUT CLUSTER.
+    ClusterOn(Option<String>),
     /// ALTER COLUMN ... SET STATISTICS of an index, with the number of the key.
     KeyStatistics(i64),
 }
@@ -344,9 +344,12 @@ fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
         return Ok(action);
     }
     if cursor.eat("cluster on") {
-        return cursor.name().map(TableAction::ClusterOn);
+        return cursor.name().map(|index| TableAction::ClusterOn(Some(index)));
     }
-    if cursor.eat("set without cluster") || cursor.eat("set without oids") {
+    if cursor.eat("set without cluster") {
+        return Ok(TableAction::ClusterOn(None));
+    }
+    if cursor.eat("set without oids") {
         return Ok(TableAction::StorageHint(None));
     }
     if cursor.eat("alter constraint") {

@@ -18,6 +18,10 @@ use crate::repl::qualified;
 use crate::repl::shell::Shell;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Each table with the statement that marks one of its indexes for CLUSTER.
+const CLUSTERED: &str = "SELECT indrelid::regclass::text, format('ALTER TABLE %s CLUSTER ON %I', indrelid::regclass::text, relname) \
+    FROM pg_index JOIN pg_class c ON c.oid = indexrelid WHERE indisclustered ORDER BY 1";
+
 const RELATIONS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace";
 /// The name of the collation `k` as SQL writes it.
 const COLLATION: &str = "concat(CASE WHEN NOT pg_collation_is_visible(k.oid) THEN k.collnamespace::regnamespace || '.' END, quote_ident(k.collname))";
@@ -90,6 +94,7 @@ impl Definitions {
         all.views(shell, &dependencies)?;
         all.append(shell, super::partitions::POLICIES)?;
         all.append(shell, super::publications::IDENTITIES)?;
+        all.append(shell, CLUSTERED)?;
         if patterns.is_empty() {
             all.after_rows.extend(texts::<1>(shell, super::publications::CREATED)?.into_iter().flatten());
         }

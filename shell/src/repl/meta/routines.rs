@@ -11,12 +11,15 @@ use std::collections::BTreeMap;
 /// A body may name tables and routines that come later.
 pub(super) const UNCHECKED: &str = "SET check_function_bodies = off";
 
-/// Selects the statements that follow the rows in a dump, each with its relation or routine.
+/// Selects the statements that follow the rows in a dump, each with its relation or routine. The state of a trigger is set in a
+/// partitioned table before it is set in the partitions.
 pub(super) const AFTER_ROWS: &str = "SELECT name, statement FROM ( \
-    SELECT 1 AS turn, tgrelid::regclass::text AS name, pg_get_triggerdef(oid, true) AS statement FROM pg_trigger WHERE NOT tgisinternal \
-    UNION ALL SELECT 2, tgrelid::regclass::text, format('ALTER TABLE %s %s TRIGGER %I', tgrelid::regclass::text, \
-      CASE tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' ELSE 'ENABLE ALWAYS' END, tgname) \
-      FROM pg_trigger WHERE tgenabled <> 'O' \
+    SELECT 1 AS turn, tgrelid::regclass::text AS name, pg_get_triggerdef(oid, true) AS statement FROM pg_trigger \
+      WHERE NOT tgisinternal AND tgparentid = 0 \
+    UNION ALL SELECT 2 + (SELECT count(*) FROM pg_partition_ancestors(t.tgrelid)), t.tgrelid::regclass::text, \
+      format('ALTER TABLE %s %s TRIGGER %I', t.tgrelid::regclass::text, CASE t.tgenabled WHEN 'D' THEN 'DISABLE' \
+        WHEN 'R' THEN 'ENABLE REPLICA' WHEN 'A' THEN 'ENABLE ALWAYS' ELSE 'ENABLE' END, t.tgname) \
+      FROM pg_trigger t LEFT JOIN pg_trigger above ON above.oid = t.tgparentid WHERE t.tgenabled <> coalesce(above.tgenabled, 'O') \
     UNION ALL SELECT 3, t.tgrelid::regclass::text, \
       format('COMMENT ON TRIGGER %I ON %s IS %L', t.tgname, t.tgrelid::regclass::text, d.description) \
       FROM pg_description d JOIN pg_trigger t ON t.oid = d.objoid WHERE d.classoid = 'pg_trigger'::regclass \

@@ -83,6 +83,7 @@ kinds! {
         ForceRowSecurity => Made(&["ALTER TABLE % FORCE ROW LEVEL SECURITY"]),
         SetReplicaIdentity => Made(&["ALTER TABLE % REPLICA IDENTITY"]),
         SetStamps => Excused("PostgreSQL has no option `xmin`; `row_stamps.sql` covers it"),
+        SetClustered => Excused("the mark changes no result; `statistics_objects.sql` covers it"),
         AddColumn => Made(&["ALTER TABLE % ADD COLUMN"]),
         DropColumn => Made(&["ALTER TABLE % DROP COLUMN"]),
         AddPrimaryKey => Made(&["ALTER TABLE % ADD PRIMARY KEY"]),

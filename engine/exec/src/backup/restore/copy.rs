@@ -3,7 +3,7 @@
 //! An object keeps its id if this cluster has never allocated that id, so a restore into a new cluster keeps all OIDs.
 
 use super::object_ids::NewIds;
-use super::select::{Choice, detach, differs};
+use super::select::{Choice, differs};
 use super::{Restoration, sequences, withdrawn};
 use crate::catalog::store;
 use crate::ddl::readmit::Comparison;
@@ -73,7 +73,7 @@ impl Copier<'_> {
                 self.restoration.notices.push(Notice { hint, ..Notice::new(message) });
             }
             if table.partition_of.is_some_and(|parent| !self.choice.copied.contains(&parent.0)) {
-                detach(table);
+                table.leave_parent();
                 let message = format!("partition \"{}\" is restored as a table by itself", table.name);
                 let hint = Some("ALTER TABLE ... ATTACH PARTITION makes it a partition again.".to_owned());
                 self.restoration.notices.push(Notice { hint, ..Notice::new(message) });

@@ -244,7 +244,7 @@ impl<'a> Choice<'a> {
         if let Descriptor::Table(table) = &mut descriptor {
             table.foreign_keys.clear();
             table.referenced_by.clear();
-            detach(table);
+            table.leave_parent();
         }
         let (image, mut ids) = (self.image, descriptor.mentioned_ids()?);
         ids.insert(user.name().parent);
@@ -349,12 +349,6 @@ impl<'a> Choice<'a> {
         }
         Ok(())
     }
-}
-
-/// Makes a partition a standalone table.
-pub fn detach(table: &mut Table) {
-    table.partition_of = None;
-    table.indexes.iter_mut().chain([&mut table.primary]).for_each(|index| index.parent = None);
 }
 
 fn is_temporary(descriptor: &Shared) -> bool {

@@ -2,7 +2,7 @@
 
 use super::super::build::Rows;
 use super::super::writer::Writer;
-use super::{indexes_mut, inherit};
+use super::inherit;
 use crate::ddl::row_stamp;
 use crate::dml::{TableLayout, belongs, check_parents_stay};
 use crate::eval::Notice;
@@ -234,9 +234,10 @@ async fn first_misplaced(writer: &mut Writer<'_, '_>, id: TableId) -> Result<Opt
 pub async fn detach(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
     let (references, before) = (writer.view.references_above(child), writer.view.clone());
     leave_parent(writer, child).await?;
-    let mut table = Table { partition_of: None, ..child.clone() };
-    indexes_mut(&mut table).for_each(|index| index.parent = None);
+    let mut table = child.clone();
+    table.leave_parent();
     writer.put_table(table).await?;
+    super::super::trigger_switch::keep_below(writer, child.id, &before).await?;
     let after = writer.view.clone();
     for reference in references {
         let referring = writer.table(reference.child)?;

@@ -52,7 +52,8 @@ pub fn refuse_keys(table: &Table) -> Result<()> {
 pub fn refuse_equal_triggers(writer: &Writer<'_, '_>, id: TableId, is_new: impl Fn(&str) -> bool) -> Result<()> {
     for table in writer.view.partition_tree(&writer.table(id)?) {
         let mut names = table.triggers.iter().map(|trigger| trigger.name.as_str());
-        if let Some(name) = names.find(|name| is_new(name) && writer.view.inherits_trigger(&table, name)) {
+        let inherited = writer.view.inherited_triggers(&table);
+        if let Some(name) = names.find(|name| is_new(name) && inherited.iter().any(|it| it.trigger.name == *name)) {
             let message = format!("trigger \"{name}\" for relation \"{}\" already exists", table.name);
             return Err(Error::new(SqlState::DUPLICATE_OBJECT, message));
         }

@@ -11,7 +11,7 @@ mod attach;
 mod inherit;
 
 use super::writer::Writer;
-use super::{alter, create};
+use super::{alter, create, key_change, trigger_switch};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{CatalogView, Index, SearchPath, TEMPORARY_SCHEMA, Table, TableId, quote_ident};
 use quorate_planner::optimizer::Options;
@@ -54,14 +54,15 @@ pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> 
             Box::pin(inherit::after_change(writer, table, *only)).await?;
         }
         PartitionDdl::Alter { steps, only } => {
+            let before = writer.view.clone();
             for (table, actions) in steps {
                 Box::pin(alter::alter_table(writer, table, actions)).await?;
             }
             if let Some((table, actions)) = steps.first() {
                 Box::pin(inherit::after_change(writer, table, *only)).await?;
-                for action in actions.iter().filter(|_| !*only) {
-                    if let AlterAction::Keys(KeyChange::Suspend(suspended)) = action {
-                        Box::pin(super::key_change::suspend_below(writer, table.id, *suspended)).await?;
+                for action in actions {
+                    if let AlterAction::Keys(change) = action {
+                        Box::pin(switch_below(writer, table.id, change, only.then_some(&before))).await?;
                     }
                 }
             }
@@ -142,4 +143,21 @@ pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView, client: &quorate_txn::
 fn indexes_mut(table: &mut Table) -> impl Iterator<Item = &mut Index> {
     let skipped = usize::from(!table.has_primary_key());
     std::iter::once(&mut table.primary).chain(&mut table.indexes).skip(skipped)
+}
+
+/// Passes ENABLE or DISABLE TRIGGER on to the partitions. After ONLY, they keep the states that they had in the given catalog.
+async fn switch_below(
+    writer: &mut Writer<'_, '_>,
+    id: TableId,
+    change: &KeyChange,
+    only: Option<&CatalogView>,
+) -> Result<()> {
+    let Some((trigger, firing)) = change.switched() else { return Ok(()) };
+    if let Some(before) = only {
+        return trigger_switch::keep_below(writer, id, before).await;
+    }
+    if let KeyChange::Suspend(suspended) = change {
+        key_change::suspend_below(writer, id, *suspended).await?;
+    }
+    trigger_switch::set_below(writer, id, trigger, firing).await
 }

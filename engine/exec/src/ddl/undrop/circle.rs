@@ -22,8 +22,7 @@ impl Member {
     fn of(dropped: &Dropped, id: u32) -> Option<Member> {
         let mut head = dropped.then.descriptor(id)?.to_descriptor();
         let Descriptor::Table(root) = &mut head else { return Some(Member { head, partitions: Vec::new() }) };
-        root.partition_of = None;
-        std::iter::once(&mut root.primary).chain(&mut root.indexes).for_each(|index| index.parent = None);
+        root.leave_parent();
         let below = |table: &mut Table| -> Vec<Table> {
             let retained = table.partitioning.as_ref().map(|it| it.retained(|id| dropped.went.contains(&id.0)));
             table.partitioning = retained.map(Arc::new);

@@ -160,7 +160,7 @@ impl Binder<'_> {
             TableAction::AlterConstraint { name, characteristics } => {
                 self.alter_constraint(table, name, characteristics.as_ref()).map(Some)
             }
-            TableAction::ClusterOn(index) => self.cluster_on(table, index).map(|()| None),
+            TableAction::ClusterOn(index) => self.cluster_on(table, index.as_deref()),
             TableAction::KeyStatistics(key) => self.key_statistics(None, *key).map(|()| None),
             TableAction::StorageHint(None) => Ok(None),
             TableAction::StorageHint(Some(column)) => self.altered(table, column).map(|_| None),

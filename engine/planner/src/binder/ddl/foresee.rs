@@ -71,6 +71,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
         AlterAction::SetStamps(true) if table.has_stamps() => {}
         AlterAction::SetStamps(true) => table.add_stamps(&Value::Null),
         AlterAction::SetStamps(false) => table.columns.retain(|column| !column.is_stamp()),
+        AlterAction::SetClustered(index) => table.set_clustered(index.as_deref()),
         AlterAction::SetReplicaIdentity { identity, index } => table.set_identity(*identity, index.as_deref()),
         AlterAction::SetView(view) => table.view = Some(view.clone()),
         AlterAction::RenameConstraint { from: _, to: _ }

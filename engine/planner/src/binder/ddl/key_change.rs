@@ -60,7 +60,11 @@ impl Binder<'_> {
             ("all", None) => Ok(Some(AlterAction::Keys(KeyChange::Suspend(firing == Firing::Disabled)))),
             ("user", None) => Ok(Some(AlterAction::Keys(KeyChange::Triggers(None, firing)))),
             _ => {
-                let id = table.triggers[self.trigger_place(table, name)?].id;
+                let mut inherited = self.context.catalog.inherited_triggers(table).into_iter();
+                let id = match self.trigger_place(table, name) {
+                    Ok(place) => table.triggers[place].id,
+                    Err(missing) => inherited.find(|it| it.trigger.name == ident(name)).ok_or(missing)?.trigger.id,
+                };
                 Ok(Some(AlterAction::Keys(KeyChange::Triggers(Some(id), firing))))
             }
         }

@@ -12,7 +12,7 @@
 //!   no effect     tuning.rs (CLUSTER, CHECKPOINT)
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
-//! the like, SET STORAGE, STATISTICS and COMPRESSION, CLUSTER ON, TABLESPACE pg_default), CONCURRENTLY,
+//! the like, SET STORAGE, STATISTICS and COMPRESSION, TABLESPACE pg_default), CONCURRENTLY,
 //! NO INHERIT, and the template of an empty database.
 //!
 //! Invariant: patterns over sqlparser's tree name every field, so that a new one does not compile until it is handled.

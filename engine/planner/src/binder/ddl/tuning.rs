@@ -1,11 +1,13 @@
 //! Statements that tune PostgreSQL's storage, and have nothing to do here: CLUSTER, CHECKPOINT, and SET STATISTICS of an index.
-//! Their names and rights are checked as in PostgreSQL, and a notice says what was not done.
+//! Their names and rights are checked as in PostgreSQL, and a notice says what was not done. The index that CLUSTER names is
+//! marked, so that a dump has it.
 
 use crate::binder::scope::name_span;
 use crate::binder::{Binder, Bound};
 use crate::catalog::rights::CHECKPOINTER;
 use crate::catalog::{Index, IndexMethod, Relation, Table};
-use crate::plan::{Need, PlanBody};
+use crate::plan::ddl::AlterAction;
+use crate::plan::{Ddl, Need, PlanBody};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 
@@ -24,12 +26,16 @@ impl Binder<'_> {
 
     pub(super) fn cluster(&mut self, name: Option<&ast::ObjectName>, index: Option<&str>) -> Result<Bound> {
         self.tag = "CLUSTER";
+        let mut body = PlanBody::Nothing;
         if let Some(name) = name {
             let relation = self.relation(name)?;
             self.need(Need::Maintain(relation.oid()));
             match &relation {
                 Relation::Table(table) if table.plain_view().is_none() => {
                     index.map_or(Ok(()), |index| self.check_clusterable(table, index))?;
+                    if let Some(action) = index.and_then(|index| new_mark(table, Some(index))) {
+                        body = PlanBody::Ddl(Box::new(Ddl::AlterTable { table: table.clone(), actions: vec![action] }));
+                    }
                 }
                 _ => {
                     let message = format!("\"{}\" is not a table or materialized view", relation.name());
@@ -38,19 +44,16 @@ impl Binder<'_> {
             }
         }
         self.left_undone(NOT_CLUSTERED);
-        Ok(Bound::Body(PlanBody::Nothing))
+        Ok(Bound::Body(body))
     }
 
-    /// ALTER TABLE ... CLUSTER ON.
-    pub(super) fn cluster_on(&mut self, table: &Table, index: &str) -> Result<()> {
+    /// ALTER TABLE ... CLUSTER ON, or SET WITHOUT CLUSTER.
+    pub(super) fn cluster_on(&mut self, table: &Table, index: Option<&str>) -> Result<Option<AlterAction>> {
         // An earlier action of the statement may have made the index.
-        if table.all_indexes().all(|known| known.name != index) {
+        if let Some(index) = index.filter(|index| table.all_indexes().all(|known| known.name != *index)) {
             self.check_clusterable(table, index)?;
         }
-        self.left_undone(
-            "the index is not marked for CLUSTER: a table is always stored in the order of its primary key",
-        );
-        Ok(())
+        Ok(new_mark(table, index))
     }
 
     fn check_clusterable(&self, table: &Table, name: &str) -> Result<()> {
@@ -102,4 +105,10 @@ impl Binder<'_> {
     pub(super) fn left_undone(&mut self, message: &str) {
         self.notices.push((SqlState::SUCCESSFUL_COMPLETION, message.to_owned()));
     }
+}
+
+/// The action that moves the mark of CLUSTER to an index, unless it is there. As in PostgreSQL, a partitioned table has none.
+fn new_mark(table: &Table, index: Option<&str>) -> Option<AlterAction> {
+    let marked = table.all_indexes().find(|it| it.is_clustered).map(|it| it.name.as_str());
+    (marked != index && table.partitioning.is_none()).then(|| AlterAction::SetClustered(index.map(str::to_owned)))
 }

@@ -55,14 +55,12 @@ impl Binder<'_> {
     ) -> Result<Option<Arc<Triggers>>> {
         let mut list = Vec::new();
         // Row triggers fire where the rows are stored: in a partition also those of the tables above it.
-        let fires = |it: &Trigger, is_own: bool| {
-            it.firing != Firing::Disabled
-                && if it.for_each_row { table.partitioning.is_none() } else { is_own && is_named }
-        };
-        let owners: Vec<&Arc<Table>> = std::iter::once(table).chain(self.context.catalog.ancestors(table)).collect();
-        let all = owners.into_iter().flat_map(|owner| owner.triggers.iter().map(move |known| (owner, known)));
-        for (owner, known) in all.filter(|(owner, known)| fires(known, owner.id == table.id)) {
-            let mut trigger = Trigger { events: Events(known.events.0 & events.0), ..known.clone() };
+        let fires = |it: &Trigger| if it.for_each_row { table.partitioning.is_none() } else { is_named };
+        let own = table.triggers.iter().map(|known| (table, known, known.firing));
+        let inherited = self.context.catalog.inherited_triggers(table);
+        let all = own.chain(inherited.iter().map(|it| (it.owner, it.trigger, it.firing())));
+        for (owner, known, firing) in all.filter(|(_, known, firing)| *firing != Firing::Disabled && fires(known)) {
+            let mut trigger = Trigger { events: Events(known.events.0 & events.0), firing, ..known.clone() };
             let is_set =
                 |column: &crate::catalog::Column| set.iter().any(|place| table.columns[*place].name == column.name);
             if !known.columns.is_empty() && !known.columns.iter().filter_map(|id| owner.column(*id)).any(is_set) {
@@ -163,8 +161,9 @@ impl Binder<'_> {
             }
             trigger.id = triggers.remove(at).id;
         }
+        let replaced = Some(trigger.id).filter(|id| *id != 0);
         triggers.push(trigger);
-        Ok(Ddl::Routine(Box::new(RoutineChange::Triggers(table.id, triggers))))
+        Ok(Ddl::Routine(Box::new(RoutineChange::Triggers { table: table.id, triggers, replaced })))
     }
 
     fn trigger_function(&self, name: &ast::ObjectName) -> Result<u32> {
@@ -261,7 +260,7 @@ impl Binder<'_> {
         }
         let mut triggers = table.triggers.clone();
         triggers[at].name = ident(to);
-        Ok(Ddl::Routine(Box::new(RoutineChange::Triggers(table.id, triggers))))
+        Ok(Ddl::Routine(Box::new(RoutineChange::Triggers { table: table.id, triggers, replaced: None })))
     }
 
     pub(super) fn drop_trigger(&mut self, name: &ast::Ident, table: &ast::ObjectName, if_exists: bool) -> Result<Ddl> {

@@ -23,13 +23,14 @@ const LATER_FUNCTIONS: &[&str] = &[
 ];
 
 impl Descriptor {
-    /// Removes the names of NOT NULL constraints, which version 5 accepts without keeping them. Returns false if it has anything
+    /// Removes the names of NOT NULL constraints and the mark of CLUSTER, which version 5 accepts without keeping them. Returns false if it has anything
     /// else that these nodes lack.
     #[must_use]
     pub fn limit_to_version_5(&mut self) -> bool {
         let knows_own = match self {
             Descriptor::Table(table) => {
                 table.columns.iter_mut().for_each(|column| column.not_null_name.clear());
+                table.set_clustered(None);
                 knows_table(table)
             }
             Descriptor::Role(role) => knows_role(&role.record),
@@ -59,6 +60,7 @@ fn knows_table(table: &Table) -> bool {
     let mut keys = table.all_indexes().flat_map(|index| &index.columns);
     table.group.is_none()
         && !table.has_stamps()
+        && table.switches.is_empty()
         && !table.columns.iter().any(is_newer)
         && !table.checks.iter().any(|check| check.is_not_null)
         && !keys.any(|key| key.collation == Collation::C_UTF8.oid())
