@@ -168,6 +168,18 @@ item | item_pkey
 item_id_seq | NULL
 SELECT 2
 
+SELECT (SELECT schemaname FROM pg_stat_sys_tables WHERE relname = 'pg_class'), (SELECT relid FROM pg_statio_sys_tables WHERE relname = 'pg_type'),
+    (SELECT count(*) FROM pg_stat_all_tables) = (SELECT count(*) FROM pg_stat_sys_tables) + (SELECT count(*) FROM pg_stat_user_tables) AS adds_up
+----
+
+SELECT datname, numbackends, blks_read + blks_hit >= 0 AS is_counted FROM pg_stat_database WHERE datid = 0
+----
+
+CREATE EXTENSION citext; CREATE EXTENSION ltree; CREATE DOMAIN email AS citext;
+SELECT typname, typinput, typoutput, typreceive, typsend FROM pg_type WHERE typname IN ('citext', 'ltree', 'ltxtquery', 'email') ORDER BY 1;
+DROP EXTENSION ltree
+----
+
 SELECT name, version, schema FROM pg_available_extension_versions() WHERE name = 'plpgsql'
 ----
 name | version | schema

@@ -185,3 +185,21 @@ async fn an_index_build_shows_that_it_waits_for_writers() {
     assert_eq!(lines(&monitor, BUILDS).await, [""; 0]);
     server.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_index_build_counts_its_rows() {
+    let server = Server::start().await;
+    let (builder, monitor) = (server.connect("root").await, server.connect("root").await);
+    // The key of the last row takes so long that the build is cancelled there.
+    let setup = "CREATE TABLE t (n int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 20000); \
+        CREATE FUNCTION slow(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN LOOP EXIT WHEN n < 20000; END LOOP; RETURN n; END'";
+    builder.batch_execute(setup).await.unwrap();
+    let (built, ()) = tokio::join!(builder.batch_execute("CREATE INDEX ON t (slow(n))"), async {
+        let counted =
+            "SELECT relid::regclass, command, tuples_done BETWEEN 1 AND 19999 FROM pg_stat_progress_create_index";
+        await_lines(&monitor, counted, &["t|CREATE INDEX|t"]).await;
+        monitor.batch_execute("SELECT pg_cancel_backend(pid) FROM pg_stat_progress_create_index").await.unwrap();
+    });
+    assert_eq!(built.unwrap_err().code(), Some(&SqlState::QUERY_CANCELED));
+    server.stop().await;
+}

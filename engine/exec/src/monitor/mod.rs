@@ -112,6 +112,9 @@ pub struct Work {
     pub calls: [u64; 2],
     pub messages: [u64; 2],
     pub datagrams: [u64; 2],
+    /// Blocks that its lookups and scans have read from files, and those that they have found in the cache.
+    pub blocks_read: u64,
+    pub blocks_cached: u64,
 }
 
 /// A part of the memory of a node.

@@ -44,7 +44,8 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
 /// The query that stands for a system view, which has none. Tools cannot open a view without one.
 pub fn system_query(view: &VirtualTable) -> String {
     let columns = Vec::from_iter(view.columns.iter().map(|(name, _)| quote_ident(name))).join(",\n    ");
-    format!(" SELECT {columns}\n   FROM {}.{};", system::schema_name(view.schema).unwrap_or_default(), view.name)
+    let (schema, name) = (system::schema_name(view.schema).unwrap_or_default(), view.name);
+    format!(" /* Quorate computes these rows without a query. */\n SELECT {columns}\n   FROM {schema}.{name};")
 }
 
 fn of_system(rows: &mut Rows<'_>, view: &VirtualTable) {

@@ -50,7 +50,10 @@ pub(in crate::node) struct Counters {
 impl Inner {
     pub(super) fn work(&self) -> Work {
         let (running, counters) = (&self.running, &self.running.counters);
+        let blocks = self.engine.block_loads();
         Work {
+            blocks_read: blocks.read,
+            blocks_cached: blocks.cached,
             cpu_seconds: self.process().map(|process| process.cpu_seconds),
             range_requests: running.participants.requests(),
             remote_requests: running.participants.remote_requests(),

@@ -2,7 +2,7 @@
 
 use super::{HIDDEN, may_see, milliseconds, number};
 use crate::monitor::{SessionStatus, ShapeStatus, TableCounts, Tally, Work};
-use crate::system::{Rows, named_indexes, oid, schema_name, text};
+use crate::system::{Rows, named_indexes, oid, schema_name, text, views};
 use quorate_types::{Array, Type, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -47,7 +47,19 @@ pub fn statements(rows: &mut Rows<'_>, of_nodes: Vec<(u64, ShapeStatus)>) {
     }
 }
 
-pub fn databases(rows: &mut Rows<'_>, (mut tallies, sessions): (BTreeMap<u32, Tally>, Vec<(u64, SessionStatus)>)) {
+/// The answers of the nodes for `pg_stat_database`.
+type OfDatabases = (BTreeMap<u32, Tally>, Vec<(u64, SessionStatus)>, Vec<(u64, Work)>);
+
+pub fn databases(rows: &mut Rows<'_>, (mut tallies, sessions, of_nodes): OfDatabases) {
+    // All databases share the blocks of a node, so these are counted in PostgreSQL's row for shared objects.
+    let blocks =
+        |count: fn(&Work) -> u64| of_nodes.iter().map(|(_, work)| count(work)).reduce(|sum, it| sum + it).map(number);
+    rows.push([
+        ("datid", oid(0)),
+        ("numbackends", 0_i32.into()),
+        ("blks_read", blocks(|work| work.blocks_read).into()),
+        ("blks_hit", blocks(|work| work.blocks_cached).into()),
+    ]);
     for database in rows.env.facts.catalog.databases() {
         let Tally { counts, tables } = tallies.remove(&database.id.0).unwrap_or_default();
         let all = tables.values().copied().fold(TableCounts::default(), TableCounts::and);
@@ -72,6 +84,9 @@ pub fn databases(rows: &mut Rows<'_>, (mut tallies, sessions): (BTreeMap<u32, Ta
 }
 
 pub fn tables(rows: &mut Rows<'_>, tally: Tally) {
+    if rows.name() == "pg_stat_all_tables" {
+        views::system_counters(rows);
+    }
     for table in rows.asked.relations(rows.env).tables.iter().filter(|table| table.plain_view().is_none()) {
         let whole = tally.of(table.id.0, None);
         let report = crate::system::statistics::report(rows.env, table);

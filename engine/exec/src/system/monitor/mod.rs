@@ -82,7 +82,9 @@ async fn of_postgresql(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
             filled(asked, env, all, counters::statements)
         }
         "pg_stat_database" => {
-            let all = (tallies(env).await, ask_all(env, Question::Sessions).await);
+            let wants_blocks = asked.wants("blks_read") || asked.wants("blks_hit");
+            let work = if wants_blocks { ask(env, Question::Work).await } else { Vec::new() };
+            let all = (tallies(env).await, ask_all(env, Question::Sessions).await, work);
             filled(asked, env, all, counters::databases)
         }
         name @ ("pg_stat_user_tables" | "pg_stat_all_tables" | "pg_stat_user_indexes" | "pg_stat_all_indexes") => {
