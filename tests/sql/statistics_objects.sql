@@ -256,6 +256,16 @@ REINDEX DATABASE postgres
 ----
 REINDEX
 
+-- vacuumdb and reindexdb name the system tables one by one.
+VACUUM (ANALYZE) pg_catalog.pg_default_acl
+----
+VACUUM
+
+ANALYZE pg_class, message; REINDEX TABLE information_schema.sql_implementation_info
+----
+ANALYZE
+REINDEX
+
 SET enable_seqscan = off; SELECT team, channel FROM message WHERE team = 1
 ----
 SET

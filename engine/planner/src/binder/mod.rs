@@ -312,8 +312,7 @@ impl<'a> Binder<'a> {
             StatementKind::LockTables { mode, tables, no_wait } => self.lock_tables(tables, *mode, *no_wait),
             StatementKind::Vacuum { tables, analyze, collects } => {
                 self.tag = if *analyze { "ANALYZE" } else { "VACUUM" };
-                let tables = tables.iter().map(|name| self.table_or_view(name)).collect::<Result<Vec<_>>>()?;
-                Ok(Bound::Body(if *collects { plan::PlanBody::Analyze(tables) } else { plan::PlanBody::Nothing }))
+                self.vacuum(tables, *collects)
             }
             _ => Err(Error::unsupported("this statement cannot be prepared", "Send it by itself.")),
         }

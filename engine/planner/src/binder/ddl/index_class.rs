@@ -142,6 +142,10 @@ impl Binder<'_> {
         let (table, only) = match relation {
             Relation::Table(table) if of_table && table.plain_view().is_none() => (table, None),
             Relation::Index(table, id) if !of_table => (table, Some(id)),
+            Relation::Virtual(table) if of_table && !table.is_view => {
+                self.left_undone(super::reindex_all::NO_SYSTEM_INDEXES);
+                return Ok(Ddl::Nothing);
+            }
             _ => {
                 let kind = if of_table { "a table or materialized view" } else { "an index" };
                 let message = format!("\"{}\" is not {kind}", name_parts(name)?.join("."));

@@ -9,7 +9,7 @@
 //!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs, collation.rs, statistics.rs
 //!   replication   publication.rs, publication_entry.rs, replica_identity.rs
 //!   any object    drop.rs (DROP and TRUNCATE), comment.rs
-//!   no effect     tuning.rs (CLUSTER, CHECKPOINT)
+//!   no effect     tuning.rs (VACUUM, CLUSTER, CHECKPOINT)
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
 //! the like, SET STORAGE, STATISTICS and COMPRESSION, TABLESPACE pg_default), CONCURRENTLY,

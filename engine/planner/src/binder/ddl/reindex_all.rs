@@ -10,6 +10,8 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use sqlparser::tokenizer::Span;
 
+pub(super) const NO_SYSTEM_INDEXES: &str = "no index is rebuilt: system tables have none";
+
 impl Binder<'_> {
     pub(super) fn reindex_all(&mut self, scope: &ReindexScope) -> Result<Ddl> {
         self.tag = "REINDEX";
@@ -20,7 +22,7 @@ impl Binder<'_> {
             }
         };
         if let ReindexScope::System(_) = scope {
-            self.left_undone("no index is rebuilt: system tables have none");
+            self.left_undone(NO_SYSTEM_INDEXES);
             return Ok(Ddl::Nothing);
         }
         let (catalog, mut indexes) = (self.context.catalog, Vec::new());

@@ -1,4 +1,4 @@
-//! Statements that tune PostgreSQL's storage, and have nothing to do here: CLUSTER, CHECKPOINT, and SET STATISTICS of an index.
+//! Statements that tune PostgreSQL's storage, and have nothing to do here: VACUUM, CLUSTER, CHECKPOINT, and SET STATISTICS of an index.
 //! Their names and rights are checked as in PostgreSQL, and a notice says what was not done. The index that CLUSTER names is
 //! marked, so that a dump has it.
 
@@ -22,6 +22,21 @@ impl Binder<'_> {
             "no checkpoint is taken: commits are already durable, and each node shortens its log by itself",
         );
         Bound::Body(PlanBody::Nothing)
+    }
+
+    /// VACUUM and ANALYZE of these relations, or of all tables. Only the statistics are work, if `collects` asks for them.
+    pub(in crate::binder) fn vacuum(&mut self, names: &[ast::ObjectName], collects: bool) -> Result<Bound> {
+        let mut tables = Vec::with_capacity(names.len());
+        for name in names {
+            match self.relation(name)? {
+                Relation::Table(table) => tables.push(table),
+                // vacuumdb names each system table. They store no rows, and have no statistics.
+                Relation::Virtual(_) => {}
+                other => self.left_undone(&format!("skipping \"{}\", which is not a table", other.name())),
+            }
+        }
+        let has_work = collects && (names.is_empty() || !tables.is_empty());
+        Ok(Bound::Body(if has_work { PlanBody::Analyze(tables) } else { PlanBody::Nothing }))
     }
 
     pub(super) fn cluster(&mut self, name: Option<&ast::ObjectName>, index: Option<&str>) -> Result<Bound> {
