@@ -156,6 +156,8 @@ struct Binder<'a> {
     unread_markers: RefCell<std::collections::BTreeSet<ColId>>,
     next_col: ColId,
     facts: BTreeMap<ColId, ColumnFacts>,
+    /// The columns that hold the address of a connection.
+    addresses: std::collections::BTreeSet<ColId>,
     /// Columns and where they were named, in order.
     seen: Vec<(ColId, Span)>,
     /// The columns and aggregates that the text has meant so far, in order. A bound expression may have dropped some.
@@ -208,6 +210,7 @@ impl<'a> Binder<'a> {
             unread_markers: RefCell::default(),
             next_col: 0,
             facts: BTreeMap::new(),
+            addresses: std::collections::BTreeSet::new(),
             seen: Vec::new(),
             written_columns: RefCell::default(),
             result: None,

@@ -349,6 +349,7 @@ impl Binder<'_> {
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, name.span);
         }
         let bound = self.expr_without_columns(expr, "DEFAULT expressions")?;
+        let bound = self.address_beside(bound, &column.ty);
         let from = bound.ty().clone();
         if from != Type::Unknown && !from.same_base(&column.ty) && !can_cast(&from, &column.ty, CastKind::Assignment) {
             let message = format!(

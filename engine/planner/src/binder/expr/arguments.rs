@@ -115,6 +115,7 @@ impl Binder<'_> {
     ) -> Result<Option<Choice>> {
         // JDBC sends the result of `{? = call f(?)}` as one more argument, of this type.
         args.retain(|arg| !matches!(arg, Expr::Parameter { ty: Type::Void, .. }));
+        *args = self.address_arguments(std::mem::take(args), name);
         let name = self.ignoring_case(name, args, span)?;
         let spread = |arg: &Expr| arg.ty().element().filter(|_| arg.is_variadic()).cloned();
         let types: Vec<Type> = args.iter().map(|arg| spread(arg).unwrap_or_else(|| arg.ty().clone())).collect();

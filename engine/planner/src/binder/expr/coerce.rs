@@ -147,6 +147,7 @@ impl Binder<'_> {
         column: Option<&str>,
         span: Span,
     ) -> Result<Expr> {
+        let expr = self.address_beside(expr, to);
         let from = expr.ty().clone();
         if from != Type::Unknown && !from.same_base(to) && !can_cast(&from, to, CastKind::Assignment) {
             let what = match column {
@@ -184,6 +185,7 @@ impl Binder<'_> {
         {
             return Ok((exprs, domain));
         }
+        let exprs = self.addresses_among(exprs);
         let types: Vec<Type> = exprs.iter().map(|expr| expr.ty().clone()).collect();
         let common = common_type(&types, context).map_err(|error| self.at(error, span))?;
         let cast = |expr| self.coerce(expr, &common, CastKind::Implicit, span);

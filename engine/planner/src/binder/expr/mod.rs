@@ -1,7 +1,7 @@
 //! Binds expressions. This file has one arm for each form of the syntax tree, and the others do the work.
 //!
 //! ```text
-//!   values      literal.rs, data_type.rs, coerce.rs (casts), collation.rs, system_column.rs
+//!   values      literal.rs, data_type.rs, coerce.rs (casts), collation.rs, system_column.rs, address.rs
 //!   operators   written_operator.rs (symbols), operator.rs (types), operator_schema.rs, pattern.rs (LIKE, ~)
 //!   tests       conditional.rs (IS, BETWEEN, CASE), row_ops.rs (rows, IN, ANY, ALL), any_operator.rs, subquery.rs
 //!   calls       call.rs, arguments.rs, aggregate_level.rs, functions/ (overloads), special.rs (EXTRACT, SUBSTRING, ...)
@@ -10,6 +10,7 @@
 //!   versions    newer.rs (the additions of PostgreSQL 16 to 18)
 //! ```
 
+mod address;
 mod aggregate_level;
 mod any_operator;
 pub(super) mod arguments;

@@ -31,7 +31,8 @@ impl Binder<'_> {
         right: Expr,
         span: Span,
     ) -> Result<(Expr, Expr)> {
-        let right = narrowed(right, left.ty());
+        let left = self.address_beside(left, right.ty());
+        let right = narrowed(self.address_beside(right, left.ty()), left.ty());
         let left = self.row_id_beside(narrowed(left, right.ty()), right.ty());
         let Some(ty) = comparison_type(left.ty(), right.ty()) else {
             return Err(self.no_operator(symbol, left.ty(), right.ty(), span));

@@ -90,6 +90,7 @@ impl Binder<'_> {
         if let Some(op) = compare_op(op) {
             return self.compare(op, left, right, span);
         }
+        let (left, right) = (self.address_operand(left, op), self.address_operand(right, op));
         let is_of_texts = matches!(op, B::Modulo | B::AtAt | B::Custom(_) | B::PGCustomBinaryOperator(_))
             && left.ty().is_string()
             && right.ty().is_string();

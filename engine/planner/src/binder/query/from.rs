@@ -455,6 +455,7 @@ impl Binder<'_> {
         for ((name, ty), number) in table.columns.iter().zip(1..) {
             let origin = Some((TableId(table.oid), ColumnId(number)));
             let col = self.table_col(&shown, name, ty.clone(), origin);
+            self.addresses.extend((*name == "client_addr").then_some(col.id));
             columns.push(ScopeColumn { name: name.to_string(), col, hidden: false });
         }
         let cols = columns.iter().map(|column| column.col.clone()).collect();

@@ -229,7 +229,12 @@ impl Binder<'_> {
             columns.push(match expr {
                 // A column from outside is a new one here: an outer join around this query may make it NULL.
                 Expr::Column { slot, ty } if !self.is_outside(slot) => Col { id: slot, ty },
-                expr => self.computed(expr, &mut computed),
+                expr => {
+                    let is_address = self.is_address(&expr);
+                    let col = self.computed(expr, &mut computed);
+                    self.addresses.extend(is_address.then_some(col.id));
+                    col
+                }
             });
         }
         let is_shown =

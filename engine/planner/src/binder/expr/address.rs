@@ -1,0 +1,81 @@
+//! The addresses of connections: `inet_client_addr()`, `inet_server_addr()` and the column `client_addr`.
+//!
+//! They are of type `text`, on which programs of earlier releases rely, and of type `inet` in PostgreSQL. So they are cast to `inet`
+//! where only that fits: in an audit table's column, beside another `inet`, and in the operators and functions of networks.
+
+use crate::binder::Binder;
+use crate::plan::Expr;
+use quorate_function::Body;
+use quorate_function::hosted::{SessionFn, Tag};
+use quorate_types::named::base::inet::{CIDR, INET};
+use quorate_types::{CastKind, Type};
+use sqlparser::ast::BinaryOperator;
+
+/// The operators and functions that take an `inet`, and no `text`.
+const OPERATORS: [&str; 5] = ["<<", "<<=", ">>", ">>=", "&&"];
+const FUNCTIONS: [&str; 10] = [
+    "abbrev",
+    "broadcast",
+    "family",
+    "hostmask",
+    "inet_merge",
+    "inet_same_family",
+    "masklen",
+    "netmask",
+    "network",
+    "set_masklen",
+];
+
+impl Binder<'_> {
+    /// Whether a value is the address of a connection.
+    pub(in crate::binder) fn is_address(&self, value: &Expr) -> bool {
+        match value {
+            Expr::Column { slot, .. } => self.addresses.contains(slot),
+            Expr::Call { function, .. } => matches!(
+                function.body(),
+                Body::Hosted(Tag::Session(SessionFn::InetClientAddr | SessionFn::InetServerAddr))
+            ),
+            _ => false,
+        }
+    }
+
+    /// The value as it is assigned to or compared with one of type `other`.
+    pub(in crate::binder) fn address_beside(&self, value: Expr, other: &Type) -> Expr {
+        if is_network(other) { self.address_as_inet(value) } else { value }
+    }
+
+    /// The values from which a common type is chosen.
+    pub(super) fn addresses_among(&self, values: Vec<Expr>) -> Vec<Expr> {
+        if !values.iter().any(|value| is_network(value.ty())) {
+            return values;
+        }
+        values.into_iter().map(|value| self.address_as_inet(value)).collect()
+    }
+
+    /// The value as an operand of `operator`.
+    pub(super) fn address_operand(&self, value: Expr, operator: &BinaryOperator) -> Expr {
+        let is_wanted = self.is_address(&value) && OPERATORS.contains(&operator.to_string().as_str());
+        if is_wanted { self.address_as_inet(value) } else { value }
+    }
+
+    /// The values as the arguments of a built-in function.
+    pub(super) fn address_arguments(&self, values: Vec<Expr>, function: &str) -> Vec<Expr> {
+        if !values.iter().any(|value| self.is_address(value)) || !FUNCTIONS.contains(&function) {
+            return values;
+        }
+        values.into_iter().map(|value| self.address_as_inet(value)).collect()
+    }
+
+    /// Casts an address, and leaves any other value alone.
+    fn address_as_inet(&self, value: Expr) -> Expr {
+        if !self.is_address(&value) {
+            return value;
+        }
+        self.note_newer();
+        Expr::Cast { input: Box::new(value), to: INET.ty(), kind: CastKind::Explicit }
+    }
+}
+
+fn is_network(ty: &Type) -> bool {
+    ty.base().base_type().is_some_and(|base| *base == INET || *base == CIDR)
+}
