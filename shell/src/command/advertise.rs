@@ -1,11 +1,15 @@
 //! The name and the addresses that follow from `--advertise`.
 
 use crate::exit::{Exit, Failure};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _, UdpSocket};
 use std::time::Duration;
 
 /// The pause between two look-ups of the node's own name.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
+/// The address that Debian and Ubuntu give a machine's own name in `/etc/hosts`.
+const OWN_NAME: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 1);
+/// An address for documentation, to which only the default route leads.
+const FAR_AWAY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), 1);
 
 /// The listening address of a node that advertises one: all interfaces of that family, unless `given` names an
 /// interface.
@@ -44,6 +48,27 @@ pub(super) fn resolve(text: &str, port: u16) -> Result<SocketAddr, Failure> {
     found.ok_or_else(|| Failure::new(Exit::Usage, format!("--advertise {text}: no such host or address")))
 }
 
+/// The address to announce for `text`, which has led to `found`. In the place of [`OWN_NAME`] it is that of the interface
+/// in `given`, or of the one that leads to the `members`, or of the one with the default route.
+pub(super) fn announced(text: &str, found: SocketAddr, given: SocketAddr, members: &[String]) -> SocketAddr {
+    if found.ip() != OWN_NAME || host_of(text).parse::<IpAddr>().is_ok() {
+        return found;
+    }
+    let members = members.iter().filter_map(|member| resolve(member.trim(), FAR_AWAY.port()).ok());
+    let sources = members.chain([FAR_AWAY]).filter_map(source_towards);
+    let Some(ip) = [given.ip()].into_iter().chain(sources).find(|ip| !ip.is_loopback() && !ip.is_unspecified()) else {
+        tracing::warn!("{text} leads to {OWN_NAME} here, which other machines cannot reach; correct /etc/hosts");
+        return found;
+    };
+    SocketAddr::new(ip, found.port())
+}
+
+/// The IPv4 address from which this machine would send to `target`. Nothing is sent.
+fn source_towards(target: SocketAddr) -> Option<IpAddr> {
+    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
+    socket.connect(target).and_then(|()| socket.local_addr()).ok().map(|own| own.ip())
+}
+
 /// Waits until the advertised name has an address. An orchestrator may publish it only after the process has started.
 pub(super) async fn resolve_patiently(text: &str, port: u16) -> SocketAddr {
     let mut has_told = false;
@@ -76,6 +101,19 @@ mod tests {
         assert_eq!(resolve("10.0.0.1", 7433).unwrap().to_string(), "10.0.0.1:7433");
         assert_eq!(resolve("10.0.0.1:9", 7433).unwrap().to_string(), "10.0.0.1:9");
         assert_eq!(resolve("no such host", 7433).unwrap_err().exit, Exit::Usage);
+    }
+
+    #[test]
+    fn only_a_name_that_leads_to_debians_own_address_is_announced_at_another() {
+        for (text, found, expected) in [
+            ("db1", "127.0.1.1:9", "10.0.0.2:9"),
+            ("db1", "10.0.0.1:9", "10.0.0.1:9"),
+            ("localhost", "127.0.0.1:9", "127.0.0.1:9"),
+            ("127.0.1.1:9", "127.0.1.1:9", "127.0.1.1:9"),
+        ] {
+            let given = "10.0.0.2:1".parse().unwrap();
+            assert_eq!(announced(text, found.parse().unwrap(), given, &[]).to_string(), expected);
+        }
     }
 
     #[test]

@@ -189,6 +189,8 @@ impl StartArgs {
 
     /// The node's network, given the address of `--advertise`.
     fn network(&self, advertised: Option<SocketAddr>) -> Network {
+        let found = self.advertise.as_deref().zip(advertised);
+        let advertised = found.map(|(text, found)| advertise::announced(text, found, self.node_addr, &self.members));
         let listen = advertised.map_or(self.node_addr, |advertised| listening(self.node_addr, advertised));
         Network { listen, advertise: advertised.into_iter().collect() }
     }
