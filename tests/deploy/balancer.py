@@ -53,9 +53,18 @@ def cancel(conninfo: str) -> None:
     raise AssertionError("the statement was not cancelled")
 
 
+def back_up(node: Container) -> None:
+    """A backup into a directory of the client needs two connections to one node, which the balancer would give to two."""
+    client = Container(node.host, {"/saved": volume("saved")}, {"PGPASSWORD": node.env["PGPASSWORD"]})
+    url = "postgres://root@db:7432/postgres?sslmode=require"
+    client.execute("quorate", "backup", url, "/saved")
+    client.execute("quorate", "restore", "/saved", url, "--database", "postgres", "--as", "restored")
+
+
 def main() -> None:
     network = Network()
-    hosts = {name: Host(network, name) for name in [*NAMES, "db"]}
+    # Each machine has its own name as Debian writes it into /etc/hosts.
+    hosts = {name: Host(network, name, own="127.0.1.1") for name in [*NAMES, "db"]}
     network.publish({name: host.address for name, host in hosts.items()})
     flags = {"QUORATE_SQL_ADDR": "0.0.0.0:7432", "QUORATE_HTTP_ADDR": "0.0.0.0:7480", "QUORATE_SQL_NAME": "db"}
     nodes = [Container(hosts[name], {"/data": volume(name)}, {**flags, "QUORATE_ADVERTISE": name}) for name in NAMES]
@@ -72,6 +81,7 @@ def main() -> None:
     own_node = "SELECT node_id FROM pg_stat_activity WHERE pid = pg_backend_pid()"
     served = {query(balanced, own_node)[0] for _ in range(9)}
     assert len(served) == 3, f"only the nodes {served} get clients"
+    back_up(nodes[0])
     haproxy.stop(0)
 
     step("through a list of hosts")

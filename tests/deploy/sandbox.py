@@ -104,15 +104,16 @@ class Network:
 
 
 class Host:
-    """A network namespace with an address that no host has had before. It always knows its own name."""
+    """A network namespace with an address that no host has had before. It always knows its own name, by default at that address."""
 
-    def __init__(self, network: Network, name: str) -> None:
+    def __init__(self, network: Network, name: str, own: str | None = None) -> None:
         number = next(network.numbers)
         self.name, self.namespace, self.address = name, f"host{number}", f"10.74.0.{number}"
-        self.hosts = network.hosts_file(self.namespace, {name: self.address})
+        self.hosts = network.hosts_file(self.namespace, {name: own or self.address})
         run("ip", "netns", "add", self.namespace)
         run("ip", "link", "add", self.namespace, "up", "master", "bridge0", "type", "veth", "peer", "eth0", "netns", self.namespace)
         inside = f"link set lo up\naddress add {self.address}/24 dev eth0\nlink set eth0 up\n"
+        inside += "route add default via 10.74.0.1\n"
         run("ip", "-netns", self.namespace, "-batch", "-", stdin=inside)
 
     def remove(self) -> None:

@@ -3,7 +3,7 @@
 
 use super::super::sql::Opened;
 use super::super::{Context, runtime};
-use crate::client::{Address, Column, Connector, ErrorKind, Notice, Receive, Row, Rows, SqlError, fetch};
+use crate::client::{Address, Column, Connection, Connector, ErrorKind, Notice, Receive, Row, Rows, SqlError, fetch};
 use crate::exit::Failure;
 use crate::render::harmless;
 use indicatif::{HumanCount, ProgressBar};
@@ -15,6 +15,8 @@ use std::time::Duration;
 
 /// Interval at which the progress is polled.
 const REFRESH: Duration = Duration::from_millis(400);
+/// The most connections that are opened in search of one node.
+const ATTEMPTS: usize = 100;
 
 pub(super) struct Statement {
     /// The word before the bar.
@@ -38,6 +40,10 @@ impl Statement {
 
     pub(super) async fn run(&self, context: &Context, connector: &dyn Connector) -> Result<Rows, SqlError> {
         let mut connection = connector.connect(self.database.as_deref()).await?;
+        let second = match self.relay {
+            Some(_) => Some(self.connect_beside(connector, connection.as_mut()).await?),
+            None => None,
+        };
         let (session, canceller, bar) = (connection.process_id(), connection.canceller(), context.bar(self.label));
         let cancel = async {
             while tokio::signal::ctrl_c().await.is_ok() {
@@ -48,7 +54,7 @@ impl Statement {
         let mut received = Received::default();
         let done = tokio::select! {
             done = connection.run(&self.sql, &mut received) => done.map(drop),
-            Err(error) = self.relay(connector) => Err(error),
+            Err(error) = self.relay(second) => Err(error),
             never = self.follow(connector, session, &bar) => match never {},
             never = cancel => match never {},
         };
@@ -70,10 +76,34 @@ impl Statement {
         }
     }
 
+    /// A second connection to the node of `first`, although a load balancer may choose another node each time.
+    async fn connect_beside(
+        &self,
+        connector: &dyn Connector,
+        first: &mut dyn Connection,
+    ) -> Result<Box<dyn Connection>, SqlError> {
+        let node = node_of(first).await?;
+        // These stay open meanwhile, or a balancer that counts connections would never come back to that node.
+        let mut elsewhere: Vec<Box<dyn Connection>> = Vec::new();
+        while elsewhere.len() < ATTEMPTS {
+            let mut second = connector.connect(self.database.as_deref()).await?;
+            if node_of(second.as_mut()).await? == node {
+                for other in &mut elsewhere {
+                    other.close().await;
+                }
+                return Ok(second);
+            }
+            elsewhere.push(second);
+        }
+        let error =
+            SqlError::connection("a local directory needs two connections to one node, but they reach different ones");
+        Err(error.with_hint("Connect to a node instead of the load balancer."))
+    }
+
     /// Serves the server's requests for the local directory. Never returns.
-    async fn relay(&self, connector: &dyn Connector) -> Result<Infallible, SqlError> {
-        let Some(relay) = &self.relay else { return pending().await };
-        let (mut connection, mut request) = (connector.connect(self.database.as_deref()).await?, Row::new());
+    async fn relay(&self, connection: Option<Box<dyn Connection>>) -> Result<Infallible, SqlError> {
+        let (Some(relay), Some(mut connection)) = (&self.relay, connection) else { return pending().await };
+        let mut request = Row::new();
         loop {
             request = fetch(connection.as_mut(), &relay.statement(&request).await).await?.pop().unwrap_or_default();
         }
@@ -104,6 +134,11 @@ impl Statement {
         }
         pending().await
     }
+}
+
+/// The id of the node that serves a connection, as a row.
+async fn node_of(connection: &mut dyn Connection) -> Result<Vec<Row>, SqlError> {
+    fetch(connection, "SELECT node_id FROM pg_stat_activity WHERE pid = pg_backend_pid()").await
 }
 
 /// A field of the first row.
