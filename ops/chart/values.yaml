@@ -9,7 +9,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Each node plans with four fifths of the limit on memory, which is written in Mi or Gi.
+# Each node plans with four fifths of the limit on memory, unless `env` has QUORATE_MAX_MEMORY.
 resources:
   requests: { cpu: "1" }
   limits: { memory: 4Gi }

@@ -5,6 +5,7 @@ Needs helm, etcd, kube-apiserver, kube-controller-manager, kube-scheduler and op
 
 import os
 import random
+import re
 import urllib.error
 
 from kubelet import Kubelet, secret_value
@@ -76,12 +77,19 @@ class Release:
 
 
 def refuses_wrong_values() -> None:
-    for wrong in ["replicas=2", "replica=3", "resources.limits.memory=4G", "resources.limits.memory=100Mi"]:
+    for wrong in ["replicas=2", "replica=3", "resources.limits.memory=4GB", "resources.limits.memory=100Mi", "env.QUORATE_SQL_ADDR=:1"]:
         try:
             run("helm", "template", CHART, "--set", wrong)
         except RuntimeError:
             continue
         raise AssertionError(f"{wrong} is accepted")
+
+
+def plans_with_the_limit() -> None:
+    limits = {"512Mi": "409MiB", "1.5Gi": "1228MiB", "4G": "3051MiB", "1073741824": "819MiB", "1Gi,env.QUORATE_MAX_MEMORY=1GB": "1GB"}
+    for limit, budget in limits.items():
+        rendered = run("helm", "template", CHART, "--set", f"resources.limits.memory={limit}")
+        assert re.findall(r'QUORATE_MAX_MEMORY\s+value: "(.*)"', rendered) == [budget], limit
 
 
 def install(release: Release) -> None:
@@ -137,6 +145,7 @@ def reinstall(release: Release) -> None:
 def main() -> None:
     run("helm", "lint", "--strict", CHART)
     refuses_wrong_values()
+    plans_with_the_limit()
     version = run(os.environ["QUORATE"], "--version").split()[1]
     assert f"appVersion: {version}\n" in run("helm", "show", "chart", CHART), "the chart names another release"
     release = Release()

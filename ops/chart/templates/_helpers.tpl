@@ -1,11 +1,14 @@
 {{/* Short enough for the suffixes of the Job and of the StatefulSet's revisions. */}}
 {{- define "quorate.name" -}}
 {{- $name := contains "quorate" .Release.Name | ternary .Release.Name (printf "%s-quorate" .Release.Name) -}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]*$" $name) -}}
+{{- fail "the name of the release becomes that of a Service, so it must begin with a letter and have no dot" -}}
+{{- end -}}
 {{- $name | trunc 48 | trimSuffix "-" -}}
 {{- end }}
 
 {{- define "quorate.secret" -}}
-{{- .Values.existingSecret | default (include "quorate.name" .) -}}
+{{- .Values.existingSecret | default (include "quorate.name" .) | quote -}}
 {{- end }}
 
 {{/* The domain in which each pod has its name. */}}
@@ -43,8 +46,13 @@ app.kubernetes.io/component: node
 
 {{/* The budget is no hard limit, and the kernel kills at the container's. So a fifth stays in reserve. */}}
 {{- define "quorate.memory" -}}
-{{- $limit := .Values.resources.limits.memory -}}
-{{- $mebibytes := mul (regexFind "[0-9]+" $limit | atoi) (hasSuffix "Gi" $limit | ternary 1024 1) -}}
+{{- $limit := toJson .Values.resources.limits.memory | trimAll "\"" -}}
+{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- $unit := regexFind "[A-Za-z]*$" $limit -}}
+{{- if not (and (regexMatch "^[0-9]+([.][0-9]+)?[A-Za-z]*$" $limit) (hasKey $units $unit)) -}}
+{{- fail (printf "resources.limits.memory is %s, and no amount such as 4Gi, 1.5G or 512Mi" $limit) -}}
+{{- end -}}
+{{- $mebibytes := div (mulf (trimSuffix $unit $limit) (get $units $unit) | int64) 1048576 -}}
 {{- if lt $mebibytes 160 }}{{ fail "resources.limits.memory must be at least 160Mi" }}{{ end -}}
 {{ div (mul $mebibytes 4) 5 }}MiB
 {{- end }}

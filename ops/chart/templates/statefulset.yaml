@@ -51,17 +51,14 @@ spec:
               value: 0.0.0.0:7432
             - name: QUORATE_HTTP_ADDR
               value: 0.0.0.0:7480
-            - name: QUORATE_SQL_NAME
-              value: {{ include "quorate.sqlNames" . | quote }}
-            - name: QUORATE_MAX_MEMORY
-              value: {{ include "quorate.memory" . }}
+            {{- $env := dict "QUORATE_SQL_NAME" (include "quorate.sqlNames" .) "QUORATE_MAX_MEMORY" (include "quorate.memory" .) }}
             {{- if .Values.zones.locality }}
+            {{- $_ := set $env "QUORATE_LOCALITY" "zone=$(ZONE)" }}
             - name: ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
-            - name: QUORATE_LOCALITY
-              value: zone=$(ZONE)
             {{- end }}
-            {{- range $variable, $value := .Values.env }}
+            {{- /* Server-side apply refuses a variable that is named twice. */}}
+            {{- range $variable, $value := mergeOverwrite $env (.Values.env | default dict) }}
             - name: {{ $variable }}
               value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
             {{- end }}
