@@ -18,9 +18,10 @@ maintainer="${DEBFULLNAME:-$(git log -1 --format=%an)} <${DEBEMAIL:-$(git log -1
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 
-# The licences of the linked crates ask that their notices go with the program.
+# The licences of the linked crates ask that their notices go with the program, and the MPL that it says where their source is.
 notices() {
   local crate release licence file
+  echo 'The source of each crate is at https://crates.io/crates/NAME/VERSION.'
   cargo tree --locked --package quorate-cli --edges normal,no-proc-macro --prefix none --format '{p} {l}' |
     sed '/^quorate/d; s/ (\*)$//' | LC_ALL=C sort -u | while read -r crate release licence; do
     printf '\n======== %s %s: %s\n\n' "$crate" "$release" "$licence"
