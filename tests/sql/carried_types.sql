@@ -119,10 +119,30 @@ x | y | count  [23, 23, 20]
 SELECT 3
 
 -- A definition shows where an operator or a function takes a value of a domain as its base type.
-CREATE DOMAIN amount AS numeric(9, 2); CREATE DOMAIN code AS varchar(8); CREATE DOMAIN word AS text;
-CREATE TABLE priced (a amount, b amount, c code, w word, CHECK (a < 1000), CHECK (-a < b), CHECK (abs(a) IN (1, 2)), CHECK (coalesce(a, b) > 0),
+CREATE DOMAIN amount AS numeric(9, 2); CREATE DOMAIN code AS varchar(8); CREATE DOMAIN label AS text;
+CREATE TABLE priced (a amount, b amount, c code, w label, CHECK (a < 1000), CHECK (-a < b), CHECK (abs(a) IN (1, 2)), CHECK (coalesce(a, b) > 0),
     CHECK (coalesce(a, 1) > 0), CHECK (c <> ''), CHECK (lower(w) = w), CHECK (w IN ('x', 'y')), CHECK (a IS NOT NULL), CHECK (num_nulls(a, w) < 2));
 CREATE INDEX by_word ON priced (lower(w));
 SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'priced'::regclass ORDER BY pg_get_constraintdef(oid) COLLATE "C";
 SELECT pg_get_indexdef('by_word'::regclass)
 ----
+CREATE DOMAIN
+CREATE DOMAIN
+CREATE DOMAIN
+CREATE TABLE
+CREATE INDEX
+pg_get_constraintdef
+CHECK (((- (a)::numeric) < (b)::numeric))
+CHECK (((COALESCE(a, b))::numeric > (0)::numeric))
+CHECK (((a)::numeric < (1000)::numeric))
+CHECK (((c)::text <> ''::text))
+CHECK (((w)::text = ANY (ARRAY['x'::text, 'y'::text])))
+CHECK ((COALESCE((a)::numeric, (1)::numeric) > (0)::numeric))
+CHECK ((a IS NOT NULL))
+CHECK ((abs((a)::numeric) = ANY (ARRAY[(1)::numeric, (2)::numeric])))
+CHECK ((lower((w)::text) = (w)::text))
+CHECK ((num_nulls(a, w) < 2))
+SELECT 10
+pg_get_indexdef
+CREATE INDEX by_word ON public.priced USING btree (lower((w)::text))
+SELECT 1

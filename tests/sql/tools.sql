@@ -171,14 +171,31 @@ SELECT 2
 SELECT (SELECT schemaname FROM pg_stat_sys_tables WHERE relname = 'pg_class'), (SELECT relid FROM pg_statio_sys_tables WHERE relname = 'pg_type'),
     (SELECT count(*) FROM pg_stat_all_tables) = (SELECT count(*) FROM pg_stat_sys_tables) + (SELECT count(*) FROM pg_stat_user_tables) AS adds_up
 ----
+schemaname | relid | adds_up
+pg_catalog | 1247 | t
+SELECT 1
 
 SELECT datname, numbackends, blks_read + blks_hit >= 0 AS is_counted FROM pg_stat_database WHERE datid = 0
 ----
+datname | numbackends | is_counted
+NULL | 0 | t
+SELECT 1
 
 CREATE EXTENSION citext; CREATE EXTENSION ltree; CREATE DOMAIN email AS citext;
 SELECT typname, typinput, typoutput, typreceive, typsend FROM pg_type WHERE typname IN ('citext', 'ltree', 'ltxtquery', 'email') ORDER BY 1;
-DROP EXTENSION ltree
+DROP DOMAIN email; DROP EXTENSION ltree, citext
 ----
+CREATE EXTENSION
+CREATE EXTENSION
+CREATE DOMAIN
+typname | typinput | typoutput | typreceive | typsend
+citext | citextin | citextout | citextrecv | citextsend
+email | domain_in | citextout | domain_recv | citextsend
+ltree | ltree_in | ltree_out | ltree_recv | ltree_send
+ltxtquery | ltxtq_in | ltxtq_out | ltxtq_recv | ltxtq_send
+SELECT 4
+DROP DOMAIN
+DROP EXTENSION
 
 SELECT name, version, schema FROM pg_available_extension_versions() WHERE name = 'plpgsql'
 ----

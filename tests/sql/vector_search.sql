@@ -49,7 +49,7 @@ SET
 EXPLAIN (COSTS OFF) SELECT id, v <-> '[50,0,50]' AS distance FROM item WHERE note = 'n1' ORDER BY distance LIMIT 3 OFFSET 1
 ----
 QUERY PLAN
-Top-N Sort
+Sort
   Sort Key: (v <-> '[50,0,50]'::vector)
   ->  Limit
         ->  Limit
@@ -449,15 +449,42 @@ CREATE TABLE spread_1 PARTITION OF spread FOR VALUES WITH (MODULUS 3, REMAINDER 
 CREATE TABLE spread_2 PARTITION OF spread FOR VALUES WITH (MODULUS 3, REMAINDER 2);
 INSERT INTO spread TABLE paged
 ----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+INSERT 0 3000
 
 CREATE INDEX ON spread_0 USING hnsw (v vector_l2_ops)
 ----
+CREATE INDEX
 
 CREATE INDEX ON spread_1 USING hnsw (v vector_l2_ops)
 ----
+CREATE INDEX
 
 EXPLAIN (COSTS OFF) SELECT id FROM spread ORDER BY v <-> (SELECT v FROM paged WHERE id = 1) LIMIT 10 OFFSET 10
 ----
+QUERY PLAN
+Project
+  ->  Sort
+        Sort Key: (v <-> (InitPlan 1))
+        ->  Limit
+              ->  Limit
+                    ->  Project
+                          ->  Merge Append
+                                Sort Key: (v <-> (InitPlan 1))
+                                ->  Vector Index Scan using spread_0_v_idx on spread_0
+                                      Order By: (v <-> (InitPlan 1))
+                                ->  Vector Index Scan using spread_1_v_idx on spread_1
+                                      Order By: (v <-> (InitPlan 1))
+                                ->  Top-N Sort
+                                      Sort Key: (v <-> (InitPlan 1))
+                                      ->  Seq Scan on spread_2
+InitPlan 1
+  ->  Index Scan using paged_pkey on paged
+        Index Cond: (id = 1)
+EXPLAIN
 
 SELECT count(*), count(DISTINCT (q.id, found.id)) FROM paged q, generate_series(0, 40, 10) page,
   LATERAL (SELECT id FROM spread ORDER BY v <-> q.v LIMIT 10 OFFSET page) found WHERE q.id % 300 = 0;
@@ -466,6 +493,17 @@ SELECT count(*), count(DISTINCT (q.id, found.id)) FROM paged q, generate_series(
 SELECT count(*), count(DISTINCT (q.id, found.id)), bool_and((place - 1) / 10 * 10 = page) FROM paged q, generate_series(0, 40, 10) page,
   LATERAL (SELECT id, row_number() OVER (ORDER BY v <-> q.v) place FROM paged ORDER BY place LIMIT 10 OFFSET page) found WHERE q.id % 300 = 0
 ----
+count | count
+500 | 500
+SELECT 1
+count | count
+500 | 500
+SELECT 1
+count | count | bool_and
+500 | 500 | t
+SELECT 1
 
 PREPARE page(int) AS SELECT id FROM paged ORDER BY v <-> (SELECT v FROM paged WHERE id = 1) LIMIT 10 OFFSET $1; EXECUTE page(-1)
 ----
+PREPARE
+ERROR 2201X: OFFSET must not be negative
