@@ -58,6 +58,8 @@ impl Binder<'_> {
         }
         if matches!(function, "pg_typeof" | "coalesce") {
             self.leave_domain(args.iter().copied(), &mut bound)?;
+        } else if function == "grouping" || function.ends_with("populate_record") {
+            self.leave_each_domain(args.iter().copied(), &mut bound)?;
         }
         if names.is_empty() { Ok(bound) } else { self.by_name(function, bound, names, span) }
     }

@@ -120,7 +120,7 @@ impl Binder<'_> {
     }
 
     fn row_of(&mut self, call: &Call<'_>) -> Result<Expr> {
-        let fields = self.spread_fields(call.args.iter().map(Cow::as_ref))?;
+        let fields = self.value_fields(call.args.iter().map(Cow::as_ref))?;
         self.row_of_values(fields, RowPlace::After(call.span))
     }
 

@@ -5,7 +5,7 @@
 //! number. Everything else gets a `Cast`, unless the bytes are the same.
 
 use crate::binder::Binder;
-use crate::binder::scope::Level;
+use crate::binder::scope::{Level, name_parts};
 use crate::catalog::codec::version4::knows_type;
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result, SqlState};
@@ -82,6 +82,11 @@ impl Binder<'_> {
             ast::Expr::Cast { kind: _, expr: _, data_type, format: _ } if bound.declared_ty().is_domain() => {
                 Ok(!self.data_type(data_type)?.is_domain())
             }
+            // `int4(n)`, unless a routine has that name.
+            ast::Expr::Function(call) if bound.declared_ty().is_domain() && !matches!(bound, Expr::Routine { .. }) => {
+                let named = name_parts(&call.name)?.last().and_then(|name| Type::by_name(name));
+                Ok(named.is_some_and(|ty| ty.same_base(bound.ty())))
+            }
             _ => Ok(false),
         }
     }
@@ -102,6 +107,16 @@ impl Binder<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Like [`Self::leave_domain`], for operands that do not share a type.
+    pub(in crate::binder) fn leave_each_domain<'e>(
+        &mut self,
+        written: impl IntoIterator<Item = &'e ast::Expr>,
+        bound: &mut [Expr],
+    ) -> Result<()> {
+        let mut pairs = written.into_iter().zip(bound);
+        pairs.try_for_each(|(written, value)| self.leave_domain([written], std::slice::from_mut(value)))
     }
 
     /// An untyped parameter takes the wanted type, without modifiers. One that stands for a numeric literal is widened.
@@ -208,7 +223,7 @@ impl Binder<'_> {
 }
 
 /// A value of a domain as one of its base type.
-pub(super) fn without_domain(value: Expr) -> Expr {
+pub(in crate::binder) fn without_domain(value: Expr) -> Expr {
     if !value.declared_ty().is_domain() {
         return value;
     }

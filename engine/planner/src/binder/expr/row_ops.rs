@@ -20,8 +20,19 @@ impl Binder<'_> {
         let ast::Expr::Tuple(written) = unnest(row) else { return self.expr(row) };
         let mut span = Span::empty();
         self.note(|_| span = Span::union_iter(written.iter().map(Spanned::span)));
-        let fields = self.spread_fields(written)?;
+        let fields = self.value_fields(written)?;
         self.row_of_values(fields, crate::binder::stored::notes::RowPlace::Around(span))
+    }
+
+    /// The fields of a row that is made as a value, from which a field may be taken again with its type.
+    pub(super) fn value_fields<'e>(&mut self, written: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Vec<Expr>> {
+        let mut fields = Vec::new();
+        for field in written {
+            let mut spread = self.spread_fields([field])?;
+            self.leave_domain([field], &mut spread)?;
+            fields.append(&mut spread);
+        }
+        Ok(fields)
     }
 
     /// The fields of a row, where `t.*` stands for those of `t`.

@@ -16,7 +16,7 @@ use crate::plan::Expr;
 use crate::plan::logical::Col;
 use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{RowType, Type, Value};
+use quorate_types::{RowType, Type, Value, stack};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
@@ -228,6 +228,27 @@ pub(super) fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
     }
     let place = Expr::literal(Value::Int4(at as i32), Type::Int4);
     Expr::Call { function: &syntax::ROW_FIELD, args: vec![row.clone(), place], ty }
+}
+
+/// The type for a column that holds a value, given as `ty` with the value's own collation. The fields of an anonymous row get their
+/// collations only here, in a query: the keys of indexes and the checks that were stored rely on the type that [`anonymous`] gives.
+pub(in crate::binder) fn with_field_collations(value: &Expr, ty: Type) -> Type {
+    let Type::Row(row) = &ty else { return ty };
+    let first = match value {
+        Expr::Row { fields, .. } if !ty.is_composite() && fields.len() == row.fields.len() => {
+            let collated = row.fields.iter().zip(fields).map(|((name, ty), field)| {
+                (name.clone(), stack::descend(|| with_field_collations(field, field.derivation().carried_by(ty))))
+            });
+            return Type::Row(Arc::new(RowType { table: row.table.clone(), oids: None, fields: collated.collect() }));
+        }
+        Expr::Case { branches, .. } => branches.first().map(|(_, result)| result),
+        Expr::Coalesce { args, .. } => args.first(),
+        _ => None,
+    };
+    match first {
+        Some(first) => stack::descend(|| with_field_collations(first, ty)),
+        None => ty,
+    }
 }
 
 /// The type of `ROW(...)`: fields are called `f1`, `f2` and so on.

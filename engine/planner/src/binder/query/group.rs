@@ -7,6 +7,7 @@
 use super::grouping::Grouping;
 use super::select::extended;
 use crate::binder::Binder;
+use crate::binder::expr::whole_row::with_field_collations;
 use crate::plan::logical::{Col, Rel, SubqueryKind, columns_of, renumber};
 use crate::plan::{AggregateCall, AggregateFunction, Expr};
 use quorate_types::error::{Error, Result, SqlState};
@@ -24,7 +25,7 @@ impl Binder<'_> {
         mut over: Vec<&mut Expr>,
         per_group: &mut [Expr],
     ) -> Result<Rel> {
-        let Grouping { keys, mut sets, items } = grouping;
+        let Grouping { keys, mut sets, items, casts: _ } = grouping;
         let mut groups: Vec<(Col, Expr)> = Vec::with_capacity(keys.len());
         let mut inexact = Vec::new();
         for (place, key) in keys.into_iter().enumerate() {
@@ -39,7 +40,7 @@ impl Binder<'_> {
                 {
                     Col { id: *slot, ty: ty.clone() }
                 }
-                other => self.new_col(other.collated_ty()),
+                other => self.new_col(with_field_collations(other, other.collated_ty())),
             };
             groups.push((col, key));
         }
@@ -131,7 +132,15 @@ impl Binder<'_> {
         let calls = aggregates.iter_mut().map(|(_, call)| call);
         for call in calls.filter(|call| call.function == AggregateFunction::Grouping) {
             for arg in &mut call.args {
-                let Some(place) = groups.iter().position(|(_, key)| key == arg) else {
+                let place_of = |value: &Expr| groups.iter().position(|(_, key)| key == value);
+                // The cast of a key to its base type has a node only beside the plain key.
+                let uncast = match &*arg {
+                    Expr::Cast { input, to, .. } if input.declared_ty().is_domain() && input.ty() == to => {
+                        place_of(input)
+                    }
+                    _ => None,
+                };
+                let Some(place) = place_of(arg).or(uncast) else {
                     let message = "arguments to GROUPING must be grouping expressions of the associated query level";
                     return Err(Error::new(SqlState::GROUPING_ERROR, message));
                 };

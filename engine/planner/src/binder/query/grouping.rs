@@ -8,6 +8,7 @@
 use super::group::columns_in;
 use super::select::{Item, holds_constant};
 use crate::binder::Binder;
+use crate::binder::expr::coerce::without_domain;
 use crate::parser::Mark;
 use crate::plan::logical::{Col, columns_of};
 use crate::plan::{AggregateCall, Expr};
@@ -28,6 +29,19 @@ pub(in crate::binder) struct Grouping {
     pub(in crate::binder) sets: Vec<Vec<usize>>,
     /// For each key, the output column that it is. Two columns of the same expression are two keys: a set may lack one of them.
     pub(in crate::binder) items: Vec<Option<usize>>,
+    /// For each key, whether it is written as a cast from a domain to its base type.
+    pub(in crate::binder) casts: Vec<bool>,
+}
+
+impl Grouping {
+    /// Gives such a cast a node if its operand is a key as well, so that other clauses can tell the two apart.
+    fn separate_casts(&mut self) {
+        for place in (0..self.keys.len()).filter(|place| self.casts[*place]) {
+            if self.keys.iter().zip(&self.casts).any(|(key, is_cast)| !is_cast && *key == self.keys[place]) {
+                self.keys[place] = without_domain(self.keys[place].clone());
+            }
+        }
+    }
 }
 
 /// The context in which keys are bound: the select list, and the aggregates of the other clauses, which keys may not
@@ -64,6 +78,7 @@ impl Binder<'_> {
         }
         if !is_plain {
             grouping.sets = sets;
+            grouping.separate_casts();
         }
         Ok(Some(grouping))
     }
@@ -118,7 +133,12 @@ impl Binder<'_> {
                 Some(place) => shown.items[place].expr.clone(),
                 None => self.expr(expr)?,
             };
-            let item = named.or_else(|| shown.items.iter().position(|item| item.expr == key));
+            let is_cast = match named {
+                Some(place) => shown.items[place].leaves_domain,
+                None => self.is_cast_to_base(expr, &key)?,
+            };
+            let is_key = |item: &Item| item.expr == key && item.leaves_domain == is_cast;
+            let item = named.or_else(|| shown.items.iter().position(is_key));
             let key = self.decided(key)?;
             let mut holds_aggregate = false;
             columns_in(&key, &mut |id, _| holds_aggregate |= shown.aggregates.iter().any(|(col, _)| col.id == id));
@@ -133,11 +153,13 @@ impl Binder<'_> {
                 let message = "aggregate functions are not allowed in GROUP BY".to_string();
                 return self.fail(SqlState::GROUPING_ERROR, message, expr.span());
             }
-            places.push(match grouping.keys.iter().zip(&grouping.items).position(|known| known == (&key, &item)) {
+            let mut known = grouping.keys.iter().zip(&grouping.items).zip(&grouping.casts);
+            places.push(match known.position(|known| known == ((&key, &item), &is_cast)) {
                 Some(place) => place,
                 None => {
                     grouping.keys.push(key);
                     grouping.items.push(item);
+                    grouping.casts.push(is_cast);
                     grouping.keys.len() - 1
                 }
             });

@@ -184,9 +184,7 @@ impl Binder<'_> {
         let mut rows: Vec<Vec<Expr>> = Vec::with_capacity(given.len());
         for ast::Parens { opening_token: _, content, closing_token: _ } in given {
             let mut bound = self.exprs(content)?;
-            for (written, value) in content.iter().zip(&mut bound) {
-                self.leave_domain([written], std::slice::from_mut(value))?;
-            }
+            self.leave_each_domain(content, &mut bound)?;
             if rows.first().is_some_and(|first| first.len() != bound.len()) {
                 let message = "VALUES lists must all be the same length".to_string();
                 let span = content.first().map_or(Span::empty(), |value| value.span());

@@ -10,6 +10,7 @@ use super::grouping::Shown;
 use super::refuse::{SelectClauses, SortBy};
 use super::set_calls::{SetCall, multiplied, reads_set, take_needed};
 use crate::binder::Binder;
+use crate::binder::expr::whole_row::with_field_collations;
 use crate::binder::scope::{Level, ident, name_parts, name_span};
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{AggregateCall, Expr, SortKey};
@@ -23,7 +24,7 @@ pub(in crate::binder) struct Item {
     pub(in crate::binder) expr: Expr,
     pub(in crate::binder) name: String,
     /// Whether it casts a domain to its base type, which leaves no node in the expression.
-    leaves_domain: bool,
+    pub(super) leaves_domain: bool,
 }
 
 impl Item {
@@ -294,7 +295,7 @@ impl Binder<'_> {
 
     /// A new column for an expression.
     pub(in crate::binder) fn computed(&mut self, expr: Expr, computed: &mut Vec<(Col, Expr)>) -> Col {
-        let col = self.new_col(expr.derivation().carried_by(expr.declared_ty()));
+        let col = self.new_col(with_field_collations(&expr, expr.derivation().carried_by(expr.declared_ty())));
         self.note_item(col.id, &expr);
         computed.push((col.clone(), expr));
         col
@@ -340,7 +341,9 @@ impl Binder<'_> {
             let bound = self.expr(expr)?;
             let bound = self.decided(bound)?;
             self.needs_literals(bound.is_volatile() && holds_constant(&bound))?;
-            keys.push(match items.iter().position(|item| item.expr == bound) {
+            let leaves_domain = self.is_cast_to_base(expr, &bound)?;
+            let alike = items.iter().position(|item| item.expr == bound && item.leaves_domain == leaves_domain);
+            keys.push(match alike.or_else(|| items.iter().position(|item| item.expr == bound)) {
                 Some(place) => Key::Item(place),
                 None => Key::Expr(bound),
             });
