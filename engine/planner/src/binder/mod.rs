@@ -58,6 +58,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub use ddl::database::changes_default_template;
 pub use ddl::index_class::fit_indexes;
 pub use ddl::index_keys::bind_indexes;
 pub use ddl::key::index_name;

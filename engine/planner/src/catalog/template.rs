@@ -1,4 +1,4 @@
-//! `template1`, the database that CREATE DATABASE copies by default. It is stored from the first connection to it on.
+//! `template1`, the database that CREATE DATABASE copies by default. It is stored once a session opens or changes it.
 
 use super::acl::ObjectClass;
 use super::rights::DATABASE_OWNER;

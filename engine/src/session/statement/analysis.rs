@@ -7,8 +7,9 @@ use crate::session::Session;
 use crate::session::transaction::begin::{Purpose, Start};
 use crate::session::transaction::newer_catalog::{NewerCatalog, is_unknown_name};
 use crate::session::transaction::retry_hint::with_retry_hint;
-use quorate_planner::binder::BindContext;
-use quorate_planner::catalog::{Basis, CatalogView};
+use quorate_exec::catalog::store;
+use quorate_planner::binder::{BindContext, changes_default_template};
+use quorate_planner::catalog::{Basis, CatalogView, DEFAULT_TEMPLATE};
 use quorate_planner::parser::Statement;
 use quorate_planner::plan::Plan;
 use quorate_txn::{Error as TxnError, First, RetryReason};
@@ -38,6 +39,9 @@ impl Session {
         given: Vec<Option<Type>>,
         literals: bool,
     ) -> Result<Arc<Prepared>, Error> {
+        if changes_default_template(&statement.kind) {
+            self.store_default_template().await?;
+        }
         let was_open = self.block.is_some();
         self.read_as_of(statement.as_of)?;
         let mut result = None;
@@ -55,6 +59,19 @@ impl Session {
             self.load_statistics().await;
         }
         result.map_err(|error| with_retry_hint(error, self.has_read_committed()))
+    }
+
+    /// Stores `template1` in a transaction of its own; an open one finds it like any database that is newer than its snapshot.
+    /// This needs no right and outlives a rollback, since a login to the database has the same effect.
+    #[crate::boxed]
+    async fn store_default_template(&mut self) -> Result<(), Error> {
+        let has_it = |view: &CatalogView| view.database_named(DEFAULT_TEMPLATE).is_some();
+        // The open transaction may have created a database of that name.
+        let is_own = self.has_overlay() && self.view().is_ok_and(has_it);
+        if !is_own && !has_it(&*self.current_catalog().await?) {
+            store::create_default_template(&self.gateway.client).await?;
+        }
+        Ok(())
     }
 
     async fn analyse_in_transaction(&mut self, text: Text) -> Result<Arc<Prepared>, Error> {

@@ -101,3 +101,43 @@ async fn new_databases_get_the_objects_of_template1() {
     drop((admin, template));
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn template1_can_be_changed_before_the_first_connection() {
+    let changes = [
+        ("REVOKE CONNECT ON DATABASE template1 FROM PUBLIC", "NOT has_database_privilege('guest', oid, 'CONNECT')"),
+        ("ALTER DATABASE Template1 IS_TEMPLATE false", "NOT datistemplate"),
+        ("ALTER DATABASE template1 OWNER TO guest", "datdba = 'guest'::regrole"),
+        ("COMMENT ON DATABASE template1 IS 'closed'", "shobj_description(oid, 'pg_database') = 'closed'"),
+        ("ALTER DATABASE template1 SET work_mem = '8MB'", "oid IN (SELECT setdatabase FROM pg_db_role_setting)"),
+    ];
+    let levels = [None, Some("SERIALIZABLE"), Some("READ COMMITTED"), Some("REPEATABLE READ"), Some("SERIALIZABLE")];
+    for ((change, outcome), level) in changes.into_iter().zip(levels) {
+        let node = node().await;
+        let mut admin = connect(node.gateway(), "postgres").await.unwrap();
+        run_all(&mut admin, &["CREATE ROLE guest", "COMMENT ON DATABASE postgres IS 'first'"]).await;
+        assert_eq!(answer(&mut admin, "SELECT datname FROM pg_database").await, "datname\npostgres\nSELECT 1\n");
+        if let Some(level) = level {
+            let begin = format!("BEGIN ISOLATION LEVEL {level}");
+            run_all(&mut admin, &[begin.as_str(), "CREATE ROLE earlier", change, "COMMIT"]).await;
+        } else {
+            run_all(&mut admin, &[change]).await;
+        }
+        let changed = format!("SELECT datname FROM pg_database WHERE {outcome} AND datname <> 'postgres'");
+        assert_eq!(answer(&mut admin, &changed).await, "datname\ntemplate1\nSELECT 1\n", "{change}");
+        drop(admin);
+        node.shutdown().await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn only_its_owner_changes_template1() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    run_all(&mut session, &["CREATE ROLE guest CREATEDB", "SET ROLE guest"]).await;
+    for change in ["ALTER DATABASE template1 SET work_mem = '8MB'", "COMMENT ON DATABASE template1 IS 'mine'"] {
+        assert!(answer(&mut session, change).await.contains("42501"), "{change}");
+    }
+    drop(session);
+    node.shutdown().await.unwrap();
+}

@@ -34,7 +34,7 @@ pub(in crate::session) fn is_unknown_name(error: &Error) -> bool {
     match error.sqlstate() {
         Some(S::UNDEFINED_TABLE | S::UNDEFINED_COLUMN | S::UNDEFINED_FUNCTION | S::UNDEFINED_OBJECT) => true,
         Some(S::INVALID_TEXT_REPRESENTATION) => error.message().starts_with("invalid input value for enum"),
-        other => other == Some(S::INVALID_SCHEMA_NAME),
+        other => matches!(other, Some(S::INVALID_SCHEMA_NAME | S::INVALID_CATALOG_NAME)),
     }
 }
 

@@ -6,7 +6,7 @@ use crate::binder::expr::collation::database_locale;
 use crate::binder::scope::ident;
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::{DEFAULT_TEMPLATE, Database};
-use crate::parser::Change;
+use crate::parser::{Access, Change, Commented, Definition, GrantedOn, StatementKind};
 use crate::plan::ddl::NewDatabase;
 use crate::plan::{Ddl, Need};
 use quorate_types::error::{Error, Result, SqlState};
@@ -16,6 +16,19 @@ use std::sync::Arc;
 
 /// The names of the empty database that a new one starts from, unless a database has that name.
 const EMPTY_TEMPLATES: [&str; 2] = ["template0", DEFAULT_TEMPLATE];
+
+/// Whether a statement changes the definition, rights, settings or comment of `template1`, which must be stored for that.
+pub fn changes_default_template(kind: &StatementKind) -> bool {
+    let StatementKind::Definition(definition) = kind else { return false };
+    match &**definition {
+        Definition::AlterDatabase { name, .. }
+        | Definition::DatabaseOptions { name, .. }
+        | Definition::Comment { object: Commented::Database(name), .. } => ident(name) == DEFAULT_TEMPLATE,
+        Definition::Access(Access::Settings { database: Some(name), .. }) => name == DEFAULT_TEMPLATE,
+        Definition::Rights(_, GrantedOn::Databases(names)) => names.iter().any(|name| name == DEFAULT_TEMPLATE),
+        _ => false,
+    }
+}
 
 impl Binder<'_> {
     pub(super) fn create_database(

@@ -24,7 +24,7 @@ mod collation;
 mod comment;
 pub(super) mod constraint;
 mod create;
-mod database;
+pub(super) mod database;
 mod domain;
 pub(super) mod drop;
 mod exclusion;
