@@ -158,6 +158,19 @@ fn import_takes_the_names_of_rows_from_pandas_and_r() {
 }
 
 #[test]
+fn import_keeps_values_below_unnamed_fields() {
+    let (doubt, file) = ("taken for the header, although 2 fields have no name", "id,name,,,\n1,a,,,\n2,b,,x,\n");
+    let rows = ["id:1,name:a,column3:null,column4:null", "id:2,name:b,column3:null,column4:x"];
+    assert_imports(file, "0 new", &rows, doubt);
+    assert_imports(file, "--skip 0 0 new", &rows, "");
+    assert_imports("id,,,name\n1,a,b,c\n", "0 new", &["id:1,column2:a,column3:b,name:c"], doubt);
+    assert!(imported("model,mpg,\na,1,x\n", "0 m").1.contains("no name in the header"));
+    let twice =
+        with_files(&[file, "3,c,,\n"], ".import 0 u\n.import 0 u\n.import 1 u\nselect count(*), count(column4) from u");
+    assert_eq!(twice.out, "5|2\n", "{twice:?}");
+}
+
+#[test]
 fn import_knows_missing_values() {
     let r = "\"\",\"a\",\"b\"\n\"1\",\"NA\",NA\n";
     assert_imports(r, "0 new", &["column1:1,a:NA,b:null"], "line 2: NA was read as NULL");
@@ -194,7 +207,7 @@ fn import_takes_a_delimiter_at_the_end_of_every_row() {
     assert_imports("Art,Wert\nmodel,\nx,\n", "--skip 1 0 m", &["model:model,mpg:null", "model:x,mpg:null"], "");
     assert_imports("a,b,\n1,,\n", "0 new", &["a:1,b:null"], "");
     assert_imports("a,b\n1,2\nSmith, Ann,\n", "0 new", &[], "line 3 has 3 fields instead of 2");
-    assert_imports("Report,,\na,b,c\n", "0 new", &[], "line 2 has 3 fields instead of 1");
+    assert_imports("Report,,\na,b,c\n", "0 new", &[], "field 2 of the header has no name");
 }
 
 #[test]

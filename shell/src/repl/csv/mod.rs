@@ -69,6 +69,8 @@ pub(super) struct Tidy {
     left_out: Vec<usize>,
     /// The number of fields of the first row, with the empty ones after the last column.
     width: Option<usize>,
+    /// The number of fields of the header, likewise; 0 without one.
+    header_width: usize,
 }
 
 impl Tidy {
@@ -81,6 +83,7 @@ impl Tidy {
             start: 0,
             left_out: Vec::new(),
             width: None,
+            header_width: 0,
             layout,
         }
     }
@@ -114,6 +117,7 @@ impl Tidy {
         self.check_quotes()?;
         if std::mem::take(&mut self.layout.has_header) {
             self.left_out.extend(self.start..=self.lines);
+            self.header_width = self.record.fields().len();
             return Ok(());
         }
         if self.width.is_none() {
@@ -175,6 +179,9 @@ impl Tidy {
             Some(_) => (columns, "The rows before it have nothing after the last column."),
             None if found == columns + 1 && self.values.spelling.writer == Writer::Quoting => {
                 (columns, "R's write.table gives row names no field in the header: write with col.names = NA.")
+            }
+            None if columns > 1 && found == self.header_width => {
+                (columns, "The last fields have values, but no name in the header. Name them in the file.")
             }
             None => (columns, SKIP_TITLE),
         };

@@ -6,7 +6,7 @@
 //!   exists         is a header if each field names a column, in any order; a row if none does; else an error
 //! ```
 //! A header may begin with fields without a name, which pandas and R write above the names of rows, and may end with
-//! delimiters.
+//! delimiters. A new table has columns for those as far as some row has a value there.
 
 use crate::client::SqlError;
 use crate::repl::csv::{Kind, SKIP_TITLE};
@@ -39,10 +39,8 @@ pub(super) fn default_name(at: usize) -> String {
 }
 
 /// The columns of a new table, with names in lower case as SQL would fold them.
-pub(super) fn new_columns(fields: &[String]) -> Result<Vec<Column>, SqlError> {
-    let fields = without_trailing(fields);
-    expect_names(fields)?;
-    Ok(distinct_names(fields).into_iter().map(|name| Column { name, kind: Kind::Text, has_default: false }).collect())
+pub(super) fn new_columns(fields: &[String]) -> Vec<Column> {
+    distinct_names(fields).into_iter().map(|name| Column { name, kind: Kind::Text, has_default: false }).collect()
 }
 
 /// A name of its own for each field. The second `note` is `note_2`.
@@ -86,12 +84,15 @@ pub(super) fn named_columns(
         exact.or_else(|| columns.iter().find(|column| plain(&column.name) == plain(field)))
     };
     let has_gaps = fields.iter().any(String::is_empty);
-    let fields = without_trailing(fields);
-    let (unnamed, names) = fields.split_at(unnamed(fields));
+    let named_end = without_trailing(fields).len();
     // One word among empty fields is more likely a row whose value happens to be the name of a column.
-    if skip.is_some() && has_gaps && names.len() < 2 && columns.len() > 1 {
+    if skip.is_some() && has_gaps && named_end - unnamed(fields) < 2 && columns.len() > 1 {
         return Ok(None);
     }
+    // An earlier import may have made columns for the unnamed fields at the end.
+    let has_column = |at: &usize| columns.iter().any(|column| column.name == default_name(*at));
+    let fields = &fields[..named_end + (named_end..fields.len()).take_while(has_column).count()];
+    let (unnamed, names) = fields.split_at(unnamed(fields));
     let (mut named, mut stranger) = (Vec::<&Column>::new(), None);
     // A repeated or unnamed field goes to the column that a new table would have for it.
     for (name, distinct) in names.iter().zip(&distinct_names(fields)[unnamed.len()..]) {
@@ -102,7 +103,7 @@ pub(super) fn named_columns(
         }
     }
     if let Some(stranger) = stranger {
-        if skip.is_some() || named.is_empty() {
+        if skip.is_some() || names.iter().all(|name| column(name).is_none()) {
             return Ok(None);
         }
         let message = format!("the first line looks like a header, but the table has no column \"{stranger}\"");
@@ -117,17 +118,25 @@ pub(super) fn named_columns(
 
 /// Whether a row could be a header in some other table or language.
 pub(super) fn is_like_names(fields: &[String], columns: usize) -> bool {
-    let is_name = |field: &String| field.starts_with(|c: char| c.is_alphabetic() || c == '_') && !field.contains('@');
-    fields.iter().take(columns).skip(unnamed(fields)).all(is_name)
+    fields.iter().take(columns).skip(unnamed(fields)).all(|field| is_like_name(field))
 }
 
-/// Fails if a line has at least as many gaps as names, since it is then more likely a title than a header.
-fn expect_names(fields: &[String]) -> Result<(), SqlError> {
+fn is_like_name(field: &str) -> bool {
+    field.starts_with(|c: char| c.is_alphabetic() || c == '_') && !field.contains('@')
+}
+
+/// Judges the header of a new table. A line with at least as many gaps as names may be a title: it is taken for a header
+/// if it has several words and nothing else, which returns a warning, or if the user has confirmed it.
+pub(super) fn check_gaps(fields: &[String], is_confirmed: bool) -> Result<Option<String>, SqlError> {
     let (gaps, names): (Vec<usize>, Vec<usize>) =
         (unnamed(fields)..fields.len()).partition(|at| fields[*at].is_empty());
-    match gaps.first().filter(|_| gaps.len() >= names.len()) {
-        Some(at) => Err(SqlError::usage(format!("field {} of the header has no name", at + 1))
-            .with_hint(format!("Name it in the file. {SKIP_TITLE}"))),
-        None => Ok(()),
+    let Some(at) = gaps.first().filter(|_| gaps.len() >= names.len() && !is_confirmed) else { return Ok(None) };
+    if names.len() > 1 && names.iter().all(|at| is_like_name(&fields[*at])) {
+        return Ok(Some(format!(
+            "the first line was taken for the header, although {} fields have no name",
+            gaps.len()
+        )));
     }
+    Err(SqlError::usage(format!("field {} of the header has no name", at + 1))
+        .with_hint(format!("Name it in the file, or confirm a header on the first line with --skip 0. {SKIP_TITLE}")))
 }

@@ -2,7 +2,9 @@
 //!
 //! Invariant: the table and its rows come in one transaction.
 
-use super::header::{Column, default_name, is_like_names, named_columns, new_columns, unnamed, without_trailing};
+use super::header::{
+    Column, check_gaps, default_name, is_like_names, named_columns, new_columns, unnamed, without_trailing,
+};
 use super::literal;
 use super::words::{path, table_name, unquoted};
 use crate::client::{Row, SqlError};
@@ -14,6 +16,7 @@ use crate::repl::shell::Shell;
 use crate::repl::source::{Source, with_encoding_hint};
 use quorate::sql::catalog::quote_ident;
 use quorate::sql::types::Encoding;
+use std::path::Path;
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 /// A first line with an open quote is read up to this size.
@@ -47,11 +50,11 @@ impl Options {
 /// `.import [OPTIONS] FILE TABLE`
 pub(super) fn run(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
     let (mut options, [file, table]) = parse(args).ok_or_else(|| super::unknown(".import").with_hint(OPTIONS))?;
-    let (table, source) = (table_name(table)?, Source::open(&path(file))?);
+    let (table, file) = (table_name(table)?, path(file));
     let style = shell.rows("SHOW DateStyle")?.rows.into_iter().flatten().flatten().next().unwrap_or_default();
-    let Some(order) = options.dates else { return load(shell, source, &table, &mut options, style.contains("MDY")) };
+    let Some(order) = options.dates else { return load(shell, &file, &table, &mut options, style.contains("MDY")) };
     shell.rows(&format!("SET DateStyle = {order}"))?;
-    let loaded = load(shell, source, &table, &mut options, false);
+    let loaded = load(shell, &file, &table, &mut options, false);
     // After a failure in a block this fails too, and the rollback restores the setting.
     let restored = shell.rows(&format!("SET DateStyle = {}", literal(&style)));
     loaded.and(restored.map(drop))
@@ -60,16 +63,20 @@ pub(super) fn run(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
 /// `doubts_dates`: they are read month first only because that is the default.
 fn load(
     shell: &mut Shell,
-    mut source: Source,
+    file: &Path,
     table: &str,
     options: &mut Options,
     doubts_dates: bool,
 ) -> Result<(), SqlError> {
+    let mut source = Source::open(file)?;
     let (first, skipped) = first_line(&mut source, options, shell.encoding)?;
     let columns = columns_of(shell, table)?;
     let (delimiter, fields) = fields_of(&first, skipped + 1, options, columns.len())?;
+    let mut doubt = None;
     let header = if columns.is_empty() {
-        Some(new_columns(&fields)?.into_iter().map(Some).collect())
+        let used = used_fields(&fields, file, delimiter, options, shell.encoding)?;
+        doubt = check_gaps(used, options.skip == Some(0))?;
+        Some(new_columns(used).into_iter().map(Some).collect())
     } else {
         named_columns(&fields, &columns, options.skip)?
     };
@@ -101,6 +108,9 @@ fn load(
         }
         None if has_header => warn_of_unnamed(shell, &targets[..unnamed(&fields)]),
         _ => {}
+    }
+    if let Some(doubt) = doubt {
+        shell.warn(doubt, SKIP_TITLE);
     }
     if may_be_header {
         let message =
@@ -182,6 +192,37 @@ fn first_line(source: &mut Source, options: &mut Options, encoding: Encoding) ->
         last = source.text_line(encoding)?;
         first.push_str(&last);
     }
+}
+
+/// A header without the unnamed fields at its end below which no row has a value. That takes a second reading of the
+/// file, so a pipe gets no columns for any of them, and its load fails at the first such value.
+fn used_fields<'f>(
+    header: &'f [String],
+    file: &Path,
+    delimiter: u8,
+    options: &mut Options,
+    encoding: Encoding,
+) -> Result<&'f [String], SqlError> {
+    let mut width = without_trailing(header).len();
+    // On some systems, all readers of a name in /dev/fd share one position.
+    let can_be_read_twice = || file.canonicalize().is_ok_and(|real| real.is_file() && !real.starts_with("/dev/fd"));
+    if width == header.len() || !can_be_read_twice() {
+        return Ok(&header[..width]);
+    }
+    let mut source = Source::open(file)?;
+    let (first, skipped) = first_line(&mut source, options, encoding)?;
+    let (mut record, mut number) = (options.record(delimiter), skipped + first.lines().count());
+    while width < header.len() {
+        let line = source.line(encoding)?;
+        if line.is_empty() {
+            break;
+        }
+        number += 1;
+        record.read(&line, number)?;
+        let filled = record.fields().zip(1..=header.len()).filter(|(field, _)| !field.text.trim_ascii().is_empty());
+        width = filled.map(|(_, end)| end).fold(width, usize::max);
+    }
+    Ok(&header[..width])
 }
 
 /// The columns of a table that take values; none if it does not exist.
