@@ -252,7 +252,7 @@ id | ?column?
 3 | t
 SELECT 1
 
--- Rights on single columns do not show it.
+-- Rights on other columns do not show it.
 CREATE ROLE clerk; GRANT SELECT (id), INSERT ON doc TO clerk; SET ROLE clerk
 ----
 CREATE ROLE
@@ -264,6 +264,38 @@ SELECT count(xmin) FROM doc
 ERROR 42501: permission denied for table doc
 
 INSERT INTO doc (id) VALUES (8) RETURNING xmin
+----
+ERROR 42501: permission denied for table doc
+
+RESET ROLE; GRANT SELECT (xmin) ON doc TO clerk; SET ROLE clerk
+----
+RESET
+GRANT
+SET
+
+INSERT INTO doc (id) VALUES (8) RETURNING id, xmin IS NULL AS lacks
+----
+id | lacks
+8 | f
+INSERT 0 1
+
+SELECT attname, attnum, attacl IS NULL AS plain, has_column_privilege(attrelid, attnum, 'SELECT') AS by_number,
+  has_column_privilege('doc', 'xmin', 'SELECT') AS by_name
+FROM pg_attribute WHERE attrelid = 'doc'::regclass AND attname = 'xmin'
+----
+attname | attnum | plain | by_number | by_name
+xmin | -2 | f | t | t
+SELECT 1
+
+-- The right on it is none on "any column".
+RESET ROLE; DELETE FROM doc WHERE id = 8; REVOKE SELECT (id) ON doc FROM clerk; SET ROLE clerk
+----
+RESET
+DELETE 1
+REVOKE
+SET
+
+SELECT count(*) FROM doc
 ----
 ERROR 42501: permission denied for table doc
 

@@ -166,7 +166,7 @@ fn changed(
 
 fn column_named(writer: &Writer<'_, '_>, relation: u32, name: &str) -> Result<ColumnId> {
     let found = match writer.view.relation(relation) {
-        Some(Relation::Table(table)) => table.place_of_name(name).map(|place| table.columns[place].id),
+        Some(Relation::Table(table)) => table.attribute_named(name).map(|column| column.id),
         Some(Relation::Virtual(table)) => {
             let place = table.columns.iter().position(|(column, _)| *column == name);
             place.and_then(|place| u32::try_from(place + 1).ok()).map(ColumnId)

@@ -196,7 +196,7 @@ fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u3
 fn column(call: &Call<'_>, relation: u32, place: usize) -> Result<Option<ColumnId>> {
     let found = view(call).relation(relation);
     let Some(Value::Text(name)) = call.args.get(place) else {
-        let number = ColumnId(u32::try_from(call.int(place)).unwrap_or_default());
+        let number = ColumnId::of_number(call.int(place));
         let exists = match &found {
             Some(Relation::Table(table)) => table.column(number).is_some(),
             Some(Relation::Virtual(table)) => (1..=table.columns.len()).contains(&(number.0 as usize)),
@@ -206,7 +206,7 @@ fn column(call: &Call<'_>, relation: u32, place: usize) -> Result<Option<ColumnI
     };
     let name = name.as_str();
     let place = match &found {
-        Some(Relation::Table(table)) => table.place_of_name(name).map(|place| table.columns[place].id),
+        Some(Relation::Table(table)) => table.attribute_named(name).map(|column| column.id),
         Some(Relation::Virtual(table)) => {
             let place = table.columns.iter().position(|(column, _)| *column == name);
             place.and_then(|place| u32::try_from(place + 1).ok()).map(ColumnId)

@@ -3,7 +3,7 @@
 use super::{HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, statistics, text, user_views};
 use crate::function::{acl_value, kept_default, partition};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::row_stamp::{STAMP_COLUMN, XMIN};
+use quorate_planner::catalog::row_stamp::{STAMP_COLUMN, XMIN, XMIN_NUMBER};
 use quorate_planner::catalog::{
     CatalogView, Column, ColumnId, FIRST_USER_OID, Identity, IndexMethod, Persistence, Relation, SchemaId, Table, View,
     system,
@@ -189,9 +189,6 @@ fn classes(rows: &mut Rows<'_>) {
     }
 }
 
-/// The `attnum` of `xmin` in PostgreSQL.
-const XMIN_NUMBER: i16 = -2;
-
 /// The number of a column in `pg_attribute`.
 pub fn number(id: ColumnId) -> i16 {
     if id == STAMP_COLUMN { XMIN_NUMBER } else { i16::try_from(id.0).unwrap_or(i16::MAX) }
@@ -223,7 +220,7 @@ fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
     let form = system::form(it.ty);
     let view = &rows.env.facts.catalog;
     let ownership = view.ownership(ObjectClass::Table, it.relation).filter(|known| !known.columns.is_empty());
-    let acl = ownership.and_then(|known| known.column_acl(ColumnId(u32::try_from(it.number).unwrap_or_default())));
+    let acl = ownership.and_then(|known| known.column_acl(ColumnId::of_number(it.number.into())));
     let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
     let is_inherited = it.column.is_some() && partition::parent(view, it.relation).is_some();
     rows.push([
@@ -231,7 +228,7 @@ fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
         ("attrelid", oid(it.relation)),
         ("attname", text(it.name)),
         ("atttypid", oid(it.ty.oid())),
-        ("attstattarget", Value::Int4(-1)),
+        ("attstattarget", Value::Int4(if it.number < 0 { 0 } else { -1 })),
         ("attlen", Value::Int2(form.length)),
         ("attnum", Value::Int2(it.number)),
         ("attndims", Value::Int4(i32::from(matches!(it.ty, Type::Array(_))))),
@@ -298,6 +295,11 @@ fn attributes(rows: &mut Rows<'_>) {
                     attribute(rows, Attribute { relation, name, ty, number, column: Some(it), not_null });
                 }
             }
+        }
+        // Dumps find the rights on it here.
+        if let Some(Column { name, ty, .. }) = table.attribute_named(XMIN).filter(|column| column.is_stamp()) {
+            let (relation, number) = (table.id.0, XMIN_NUMBER);
+            attribute(rows, Attribute { relation, name, ty, number, column: None, not_null: true });
         }
         for index in named_indexes(&table) {
             let types = crate::function::key_types(&rows.env.facts.catalog, &table, index);

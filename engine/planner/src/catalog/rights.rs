@@ -15,6 +15,7 @@ use super::descriptor::{ColumnId, DatabaseId, FIRST_USER_OID, RoleId};
 use super::descriptor::{POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA};
 use super::role::{Membership, Ownership, RoleRecord};
 use super::routine::Routine;
+use super::row_stamp::STAMP_COLUMN;
 use super::{CatalogView, Relation, SchemaId, VirtualTable, id_within, system};
 use quorate_types::error::{Error, Result, SqlState};
 use std::borrow::Cow;
@@ -120,10 +121,11 @@ impl Actor {
         acl.map_or(Rights::NONE, |acl| acl.rights_of(|role| self.roles.contains(&role)))
     }
 
-    /// The rights that it has on at least one column.
+    /// The rights that it has on at least one column. As in PostgreSQL, `xmin` does not count.
     pub fn rights_on_any_column(&self, view: &CatalogView, table: u32) -> Rights {
         let columns = view.ownership(ObjectClass::Table, table).map_or(&[][..], |known| &known.columns);
-        let rights = columns.iter().map(|(_, acl)| acl.rights_of(|role| self.roles.contains(&role)));
+        let columns = columns.iter().filter(|(column, _)| *column != STAMP_COLUMN);
+        let rights = columns.map(|(_, acl)| acl.rights_of(|role| self.roles.contains(&role)));
         rights.fold(Rights::NONE, Rights::and)
     }
 

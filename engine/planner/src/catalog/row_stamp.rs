@@ -14,6 +14,16 @@ pub const XMIN: &str = "xmin";
 /// The id of the column. It lies beyond any `attnum`, so that the other columns are numbered without a gap.
 pub const STAMP_COLUMN: ColumnId = ColumnId(1 << 15);
 
+/// The `attnum` of `xmin` in PostgreSQL.
+pub const XMIN_NUMBER: i16 = -2;
+
+impl ColumnId {
+    /// The column that has this number in `pg_attribute`; an id that no column has if there is none.
+    pub fn of_number(number: i64) -> ColumnId {
+        if number == i64::from(XMIN_NUMBER) { STAMP_COLUMN } else { ColumnId(number.try_into().unwrap_or_default()) }
+    }
+}
+
 impl Column {
     pub fn is_stamp(&self) -> bool {
         self.hidden && self.id == STAMP_COLUMN
@@ -29,6 +39,12 @@ impl Table {
 
     pub fn has_stamps(&self) -> bool {
         self.stamp_place().is_some()
+    }
+
+    /// The column that a name means in rights and in `pg_attribute`: a visible one, or else the stamp.
+    pub fn attribute_named(&self, name: &str) -> Option<&Column> {
+        let place = self.place_of_name(name).or_else(|| self.stamp_place().filter(|_| name == XMIN))?;
+        self.columns.get(place)
     }
 
     /// Adds the column. The rows that exist read as `of_old_rows`.
