@@ -124,6 +124,12 @@ CREATE STATISTICS
 DROP STATISTICS
 DROP STATISTICS
 
+CREATE STATISTICS public.drafts ON a, b FROM draft; ALTER STATISTICS public.drafts SET STATISTICS 5; DROP STATISTICS public.drafts
+----
+CREATE STATISTICS
+ALTER STATISTICS
+DROP STATISTICS
+
 -- Rights.
 CREATE INDEX by_team ON message (team, (channel + 1)); CREATE INDEX few ON message (team) WHERE team > 0; INSERT INTO message VALUES (1, 2);
 CREATE ROLE guest; GRANT CREATE ON SCHEMA public TO guest; SET ROLE guest
@@ -183,6 +189,12 @@ ALTER INDEX
 ALTER INDEX
 CREATE SEQUENCE
 ALTER SEQUENCE
+
+ALTER INDEX by_team SET TABLESPACE "pg_default"; REINDEX (TABLESPACE pg_default) INDEX by_team; REINDEX (VERBOSE off, TABLESPACE "pg_default") TABLE message
+----
+ALTER INDEX
+REINDEX
+REINDEX
 
 -- The index that CLUSTER names is marked, also after it is rebuilt. A copy of the table has no mark.
 CREATE VIEW marked AS SELECT string_agg(indexrelid::regclass::text, ' ') AS name FROM pg_index WHERE indisclustered;

@@ -3,6 +3,7 @@
 use super::StatementKind;
 use super::definition::Definition;
 use super::explain::{boolean, utility_option};
+use super::tuning::expect_default_tablespace;
 use crate::lex::token_cursor::Cursor;
 use quorate_types::error::{Error, Result};
 use sqlparser::tokenizer::Token;
@@ -37,6 +38,7 @@ pub(crate) fn reindex(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             match name.as_str() {
                 "concurrently" => concurrently = boolean(&name, &value)?,
                 "verbose" => boolean(&name, &value).map(|_| ())?,
+                "tablespace" => expect_default_tablespace(&value)?,
                 _ => {
                     let message = format!("the option {name} of REINDEX is not supported");
                     return Err(Error::unsupported(message, "Leave it out."));

@@ -41,7 +41,8 @@ fn cluster_options(cursor: &mut Cursor<'_>) -> Result<()> {
 
 /// SET TABLESPACE or SET STATISTICS of ALTER INDEX, if one comes next.
 pub(super) fn index_hint(cursor: &mut Cursor<'_>) -> Result<Option<TableAction>> {
-    if cursor.eat("set tablespace pg_default") {
+    if cursor.eat("set tablespace") {
+        expect_default_tablespace(&cursor.name()?)?;
         return Ok(Some(TableAction::StorageHint(None)));
     }
     if !cursor.eat("alter") {
@@ -56,6 +57,15 @@ pub(super) fn index_hint(cursor: &mut Cursor<'_>) -> Result<Option<TableAction>>
         return Ok(None);
     }
     number(cursor).map(|_| Some(TableAction::KeyStatistics(key)))
+}
+
+/// Refuses any tablespace but the only one.
+pub(super) fn expect_default_tablespace(name: &str) -> Result<()> {
+    if name == "pg_default" {
+        return Ok(());
+    }
+    let message = format!("tablespace \"{name}\" is not supported");
+    Err(Error::unsupported(message, "There is one place for data: leave TABLESPACE out."))
 }
 
 /// An integer with an optional sign.

@@ -166,7 +166,9 @@ impl Binder<'_> {
                     || Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"));
                 let schema = catalog.schema_on(path, &schema).ok_or_else(missing)?;
                 self.need_on_schema(schema, Rights::USAGE);
-                catalog.statistics_object_in(schema, &bare)
+                // The object of a temporary table lies beside that table, whichever schema its CREATE has named.
+                let temporary = || catalog.statistics_object_in(path.temporary?, &bare);
+                catalog.statistics_object_in(schema, &bare).or_else(temporary)
             }
         };
         let message = format!("statistics object \"{}\" does not exist", name_parts(name)?.join("."));
