@@ -1,4 +1,4 @@
-//! `information_schema.columns`, and the elements of its arrays.
+//! `information_schema.columns`.
 
 use super::super::classes::number;
 use super::super::{Rows, schema_name, text, user_views, yes_no};
@@ -12,17 +12,15 @@ use quorate_types::{Collation, Type, Value};
 
 /// Fills the view if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
-    let relations = match rows.name() {
-        "columns" | "element_types" => relations(rows, false),
-        _ => return false,
-    };
-    if rows.name() == "columns" {
-        for table in &relations.system {
-            let schema = system::schema_name(table.schema).unwrap_or_default();
-            for ((name, ty), ordinal) in table.columns.iter().zip(1..) {
-                let own = Named { schema, table: table.name, name, ty, ordinal };
-                column_row(rows, &own, None, false);
-            }
+    if rows.name() != "columns" {
+        return false;
+    }
+    let relations = relations(rows, false);
+    for table in &relations.system {
+        let schema = system::schema_name(table.schema).unwrap_or_default();
+        for ((name, ty), ordinal) in table.columns.iter().zip(1..) {
+            let own = Named { schema, table: table.name, name, ty, ordinal };
+            column_row(rows, &own, None, false);
         }
     }
     for table in &relations.tables {
@@ -34,10 +32,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
             }
             let (schema, ordinal) = (schema_name(rows.env, table.schema), number(column.id));
             let own = Named { schema, table: &table.name, name: &column.name, ty: &column.ty, ordinal };
-            match rows.name() {
-                "columns" => column_row(rows, &own, Some((table, column)), updatable.get(place) == Some(&true)),
-                _ => element_row(rows, &own),
-            }
+            column_row(rows, &own, Some((table, column)), updatable.get(place) == Some(&true));
         }
     }
     true
@@ -245,22 +240,5 @@ fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Col
         ("is_generated", text(if column.is_some_and(|(_, column)| column.generated) { "ALWAYS" } else { "NEVER" })),
         ("generation_expression", generated),
         ("is_updatable", yes_no(is_updatable)),
-    ]);
-}
-
-fn element_row(rows: &mut Rows<'_>, own: &Named<'_>) {
-    let Some(element) = own.ty.element() else { return };
-    let ordinal = own.ordinal.to_string();
-    rows.push([
-        ("object_catalog", catalog(rows)),
-        ("object_schema", text(own.schema)),
-        ("object_name", text(own.table)),
-        ("object_type", text("TABLE")),
-        ("collection_type_identifier", text(&ordinal)),
-        ("data_type", data_type(element)),
-        ("udt_catalog", catalog(rows)),
-        ("udt_schema", text(schema_name(rows.env, rows.env.facts.catalog.schema_of_type(element)))),
-        ("udt_name", text(element.internal_name())),
-        ("dtd_identifier", text(format!("a{ordinal}"))),
     ]);
 }

@@ -1,11 +1,11 @@
 //! `information_schema`.
 //!
 //! ```text
-//!   columns.rs      columns, element_types
+//!   columns.rs      columns
 //!   constraints.rs  table_constraints, key_column_usage, referential_constraints, check_constraints, ...
 //!   privileges.rs   table_privileges, column_privileges, enabled_roles, ...
 //!   routines.rs     routines, parameters, triggers
-//!   types.rs        attributes, domain_constraints, column_udt_usage, data_type_privileges, ...
+//!   types.rs        attributes, domain_constraints, column_udt_usage, data_type_privileges, element_types, ...
 //!   usage.rs        the objects that routines, views, checks, generated columns and triggers use
 //!   this file       tables, schemata, sequences, and views of few rows
 //! ```

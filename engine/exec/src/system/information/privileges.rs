@@ -175,7 +175,8 @@ fn type_privileges(rows: &mut Rows<'_>) {
 fn usage_privileges(rows: &mut Rows<'_>) {
     for sequence in rows.asked.relations(rows.env).sequences {
         let id = sequence.id.0;
-        let acl = rows.env.facts.catalog.acl(ObjectClass::Sequence, id).into_owned();
+        // PostgreSQL's view takes a table's default rights for those of a sequence, and they lack USAGE.
+        let Some(acl) = rows.env.facts.catalog.written_acl(ObjectClass::Sequence, id) else { continue };
         let owner = owner(rows, ObjectClass::Sequence, id);
         for item in shown_items(rows, &acl).into_iter().filter(|item| item.rights.has(Rights::USAGE)) {
             rows.push([

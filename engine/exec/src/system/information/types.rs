@@ -16,7 +16,8 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
         "domain_constraints" => usable(rows).into_iter().for_each(|known| domain_constraints(rows, known)),
         "domain_udt_usage" => domain_bases(rows),
         "column_domain_usage" | "column_udt_usage" => column_types(rows),
-        "data_type_privileges" => descriptors(rows),
+        "data_type_privileges" => descriptors(rows, privilege_row),
+        "element_types" => descriptors(rows, element_row),
         _ => return false,
     }
     true
@@ -120,39 +121,71 @@ fn column_types(rows: &mut Rows<'_>) {
     }
 }
 
-/// The descriptors of types that the other views show to the current role, each by its `dtd_identifier`.
-fn descriptors(rows: &mut Rows<'_>) {
+/// A place where a type is used.
+struct TypeDescriptor<'a> {
+    schema: SchemaId,
+    object: &'a Value,
+    kind: &'static str,
+    /// Its `dtd_identifier`.
+    id: usize,
+    /// `None` for a pseudo-type.
+    ty: Option<&'a Type>,
+}
+
+/// Calls `add` for each descriptor that the other views show to the current role.
+fn descriptors(rows: &mut Rows<'_>, add: fn(&mut Rows<'_>, &TypeDescriptor<'_>)) {
     let facts = &rows.env.facts;
-    let add = |rows: &mut Rows<'_>, (schema, name): (SchemaId, &Value), kind: &str, id: usize| {
-        rows.push_whole(&[
-            catalog(rows),
-            text(schema_name(rows.env, schema)),
-            name.clone(),
-            text(kind),
-            text(id.to_string()),
-        ]);
-    };
     for known in usable(rows) {
-        let object = (known.schema, &text(&known.name));
-        (1..=known.attributes().map_or(0, <[_]>::len)).for_each(|id| add(rows, object, "USER-DEFINED TYPE", id));
-        if known.domain_base().is_some() {
-            add(rows, object, "DOMAIN", 1);
+        let (schema, object) = (known.schema, &text(&known.name));
+        for ((_, ty), id) in known.attributes().unwrap_or_default().iter().zip(1..) {
+            add(rows, &TypeDescriptor { schema, object, kind: "USER-DEFINED TYPE", id, ty: Some(ty) });
+        }
+        if let Some(base) = known.domain_base() {
+            add(rows, &TypeDescriptor { schema, object, kind: "DOMAIN", id: 1, ty: Some(base) });
         }
     }
     for table in privileges::relations(rows, false).tables {
-        for (_, column) in table
-            .visible_columns()
-            .filter(|(_, column)| super::columns::is_shown(rows, &table, column))
-            .collect::<Vec<_>>()
-        {
-            add(rows, (table.schema, &text(&table.name)), "TABLE", number(column.id).unsigned_abs().into());
+        let (schema, object) = (table.schema, &text(&table.name));
+        for (_, column) in table.visible_columns() {
+            if super::columns::is_shown(rows, &table, column) {
+                let id = number(column.id).unsigned_abs().into();
+                add(rows, &TypeDescriptor { schema, object, kind: "TABLE", id, ty: Some(&column.ty) });
+            }
         }
     }
     for routine in facts.catalog.routines(facts.database_id) {
         if super::routines::is_shown(rows, routine) {
-            let object = (routine.schema, &specific_name(routine));
-            (usize::from(routine.is_procedure)..=routine.parameters.len())
-                .for_each(|id| add(rows, object, "ROUTINE", id));
+            let (schema, object) = (routine.schema, &specific_name(routine));
+            let types = std::iter::once(routine.result).chain(routine.parameters.iter().map(|parameter| parameter.ty));
+            for (id, oid) in types.enumerate().skip(usize::from(routine.is_procedure)) {
+                let ty = facts.catalog.type_by_oid(oid, -1);
+                add(rows, &TypeDescriptor { schema, object, kind: "ROUTINE", id, ty: ty.as_ref() });
+            }
         }
     }
+}
+
+fn privilege_row(rows: &mut Rows<'_>, own: &TypeDescriptor<'_>) {
+    let schema = text(schema_name(rows.env, own.schema));
+    rows.push_whole(&[catalog(rows), schema, own.object.clone(), text(own.kind), text(own.id.to_string())]);
+}
+
+/// The elements of an array. Those of a domain over an array are listed only for the domain itself.
+fn element_row(rows: &mut Rows<'_>, own: &TypeDescriptor<'_>) {
+    let view = &rows.env.facts.catalog;
+    let is_domain = |ty: &Type| view.user_type(ty.oid()).is_some_and(|known| known.domain_base().is_some());
+    let Some(element) = own.ty.filter(|ty| !is_domain(ty)).and_then(Type::element) else { return };
+    let [database, schema, name] = qualified(rows, element);
+    rows.push([
+        ("object_catalog", catalog(rows)),
+        ("object_schema", text(schema_name(rows.env, own.schema))),
+        ("object_name", own.object.clone()),
+        ("object_type", text(own.kind)),
+        ("collection_type_identifier", text(own.id.to_string())),
+        ("data_type", data_type(element)),
+        ("udt_catalog", database),
+        ("udt_schema", schema),
+        ("udt_name", name),
+        ("dtd_identifier", text(format!("a{}", own.id))),
+    ]);
 }
