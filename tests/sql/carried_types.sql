@@ -146,3 +146,19 @@ SELECT 10
 pg_get_indexdef
 CREATE INDEX by_word ON public.priced USING btree (lower((w)::text))
 SELECT 1
+
+-- A cast that is written, as in a dump, is shown once. A polymorphic routine gets the domain itself.
+CREATE FUNCTION type_of(anyelement) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT pg_typeof($1)::text';
+CREATE TABLE reloaded (a amount, w label, CONSTRAINT c1 CHECK (a::numeric < 1000), CONSTRAINT c2 CHECK (lower(w::text) = w::text),
+    CONSTRAINT c3 CHECK (type_of(w) = 'label'), CONSTRAINT c4 CHECK (type_of(w::text) = 'text'), CONSTRAINT c5 CHECK (trim(w) <> ''));
+SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'reloaded'::regclass ORDER BY conname
+----
+CREATE FUNCTION
+CREATE TABLE
+pg_get_constraintdef
+CHECK (((a)::numeric < (1000)::numeric))
+CHECK ((lower((w)::text) = (w)::text))
+CHECK ((type_of(w) = 'label'::text))
+CHECK ((type_of((w)::text) = 'text'::text))
+CHECK ((TRIM(BOTH FROM w) <> ''::text))
+SELECT 5

@@ -113,7 +113,12 @@ impl Binder<'_> {
     /// PostgreSQL finds.
     fn leaves_domain(&mut self, input: &ast::Expr, from: &Type, to: &Type) -> Result<bool> {
         let is_same = *to != Type::Unknown && from.same_base(to) && !to.is_domain();
-        Ok(is_same && self.expr(input)?.declared_ty().is_domain())
+        if !is_same {
+            return Ok(false);
+        }
+        // A cast that is written has left the domain already, although its bound value does not show it.
+        let bound = self.expr(input)?;
+        Ok(bound.declared_ty().is_domain() && !self.is_cast_to_base(input, &bound)?)
     }
 }
 

@@ -360,7 +360,12 @@ impl Binder<'_> {
         let types: Vec<Type> = args.iter().map(|(_, ty)| ty.clone()).collect();
         let args = list.args.iter().zip(args);
         if let Some((name, wanted)) = self.routine_to_show(&function.name, &types)? {
-            let args = args.zip(&wanted).map(|((written, shown), to)| self.as_argument(written, shown, to)).collect();
+            // A polymorphic parameter takes a domain as it is.
+            let cast = |((written, shown), (to, is_polymorphic)): ((_, Typed), (Type, bool))| match is_polymorphic {
+                true => self.as_type(shown, &to),
+                false => self.as_argument(written, shown, &to),
+            };
+            let args = args.zip(wanted).map(cast).collect();
             return Ok((Tree::Call { name, args }, ty));
         }
         if matches!(name.as_str(), "coalesce" | "greatest" | "least" | "nullif") {
@@ -412,8 +417,9 @@ impl Binder<'_> {
         let ty = self.expr(expr)?.ty().clone();
         let mut text = |expr: &ast::Expr| {
             let shown = self.shown(expr)?;
-            let to = if shown.1.is_string() { Type::Text } else { shown.1.base().clone() };
-            Ok::<Tree, Error>(self.as_operand(expr, shown, &to))
+            // PostgreSQL does not show the cast from a domain here.
+            let to = if shown.1.is_string() { Type::Text } else { Type::Unknown };
+            Ok::<Tree, Error>(self.as_type(shown, &to))
         };
         let (name, parts) = match expr {
             E::Extract { field, syntax: _, expr: input } => {

@@ -9,7 +9,7 @@ use crate::binder::query::from_function::Rows;
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::codec::version4::knows_type;
-use crate::catalog::routine::{Language, Mode, Routine, TRIGGER, is_syntax};
+use crate::catalog::routine::{Language, Mode, Routine, TRIGGER, is_syntax, polymorphic};
 use crate::catalog::stored::Name;
 use crate::parser::Outline;
 use crate::plan::bound::Bound;
@@ -25,6 +25,9 @@ use std::sync::Arc;
 
 /// Maximum nesting of parameter defaults and inlined bodies.
 pub(super) const MAX_EXPANDED: usize = 16;
+
+/// The type that an argument gets, and whether its parameter is polymorphic.
+type Passed = (Type, bool);
 
 impl Binder<'_> {
     /// The routines that a call in an expression or in FROM may mean.
@@ -108,7 +111,7 @@ impl Binder<'_> {
         &self,
         name: &ast::ObjectName,
         types: &[Type],
-    ) -> Result<Option<(String, Vec<Type>)>> {
+    ) -> Result<Option<(String, Vec<Passed>)>> {
         let (candidates, catalog) = (self.routines_called(name)?, self.context.catalog);
         if candidates.is_empty() {
             return Ok(None);
@@ -117,8 +120,9 @@ impl Binder<'_> {
         let Some(fit) = self.best_function(&candidates, name, &arguments)? else { return Ok(None) };
         let parameters = fit.call(catalog)?.parameters;
         let wanted = |place: &usize| {
-            let is_element = fit.gathers && fit.routine.parameters[*place].mode == Mode::Variadic;
-            parameters[*place].element().filter(|_| is_element).unwrap_or(&parameters[*place]).clone()
+            let (declared, ty) = (&fit.routine.parameters[*place], &parameters[*place]);
+            let is_element = fit.gathers && declared.mode == Mode::Variadic;
+            (ty.element().filter(|_| is_element).unwrap_or(ty).clone(), polymorphic(declared.ty).is_some())
         };
         Ok(Some((catalog.spelled_call(Some(self.context.path), &fit.routine), fit.places.iter().map(wanted).collect())))
     }
