@@ -507,3 +507,12 @@ PREPARE page(int) AS SELECT id FROM paged ORDER BY v <-> (SELECT v FROM paged WH
 ----
 PREPARE
 ERROR 2201X: OFFSET must not be negative
+
+-- A subquery in a further sort key sees all rows that tie with the last one. Three rows have each vector.
+SELECT count(*), count(DISTINCT (q.id, found.id)) FROM paged q, generate_series(0, 40, 10) page,
+  LATERAL (SELECT id FROM paged p ORDER BY v <-> q.v, (SELECT max(o.id) FROM paged o WHERE o.id = p.id) DESC LIMIT 10 OFFSET page) found
+WHERE q.id % 300 = 0
+----
+count | count
+500 | 500
+SELECT 1

@@ -45,7 +45,9 @@ impl Planner {
         if columns.is_empty() {
             return self.filter(built, here);
         }
-        if columns.iter().any(|(_, expr)| expr.is_volatile() || has_subquery(expr)) {
+        // Further sort keys may choose any row at the distance of the last one, so a vector search must not be cut there.
+        let has_ties = self.nearest_sort(&below.order).is_some_and(|sort| sort.has_ties());
+        if !has_ties && columns.iter().any(|(_, expr)| expr.is_volatile() || has_subquery(expr)) {
             built = first_rows(built, &below, self.rows_read(&below));
         }
         // Rows in the order of a column are in the order of its copy.

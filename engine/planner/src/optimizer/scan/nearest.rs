@@ -52,7 +52,7 @@ pub(in crate::optimizer) struct NearestSort {
 }
 
 impl NearestSort {
-    fn has_ties(&self) -> bool {
+    pub(in crate::optimizer) fn has_ties(&self) -> bool {
         !self.further.is_empty()
     }
 
