@@ -29,7 +29,7 @@ impl Copy<'_> {
 
     /// An index of the source over the new columns.
     fn index(&self, index: &Index) -> Index {
-        let mut index = Index { parent: None, ..index.clone() };
+        let mut index = Index { parent: None, is_identity: false, is_clustered: false, ..index.clone() };
         index.columns.iter_mut().for_each(|key| key.column = self.id_of(key.column));
         index.include.iter_mut().for_each(|column| *column = self.id_of(*column));
         index.texts_mut().for_each(|text| *text = text.with_columns(&|id| self.id_of(id)));

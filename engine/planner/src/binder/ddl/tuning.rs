@@ -64,23 +64,17 @@ impl Binder<'_> {
 
     /// ALTER TABLE ... CLUSTER ON, or SET WITHOUT CLUSTER.
     pub(super) fn cluster_on(&mut self, table: &Table, index: Option<&str>) -> Result<Option<AlterAction>> {
-        // An earlier action of the statement may have made the index.
-        if let Some(index) = index.filter(|index| table.all_indexes().all(|known| known.name != *index)) {
-            self.check_clusterable(table, index)?;
-        }
+        index.map_or(Ok(()), |index| self.check_clusterable(table, index))?;
         Ok(new_mark(table, index))
     }
 
+    /// An index is looked for in `table` first, since an earlier action of the statement may have made it.
     fn check_clusterable(&self, table: &Table, name: &str) -> Result<()> {
-        let index = match self.context.catalog.relation_in(table.schema, name) {
-            Some(Relation::Index(owner, id)) if owner.id == table.id => table.index(id),
-            Some(_) => None,
-            None => {
+        let message = match table.all_indexes().find(|index| index.name == name) {
+            None if self.context.catalog.relation_in(table.schema, name).is_none() => {
                 let message = format!("index \"{name}\" for table \"{}\" does not exist", table.name);
                 return Err(Error::new(SqlState::UNDEFINED_OBJECT, message));
             }
-        };
-        let message = match index {
             None => {
                 let message = format!("\"{name}\" is not an index for table \"{}\"", table.name);
                 return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message));
