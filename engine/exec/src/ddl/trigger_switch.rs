@@ -4,9 +4,11 @@
 //! partition stores a [`Switch`] only where its state differs from its parent's.
 
 use super::writer::Writer;
+use crate::eval::Notice;
 use quorate_planner::catalog::trigger::{Firing, Inherited, Switch};
 use quorate_planner::catalog::{CatalogView, Table, TableId};
-use quorate_types::error::Result;
+use quorate_storage::Feature;
+use quorate_types::error::{Result, SqlState};
 
 /// Sets the state of the `chosen` trigger in a table, or that of all its own and inherited ones.
 pub async fn set(writer: &mut Writer<'_, '_>, id: TableId, chosen: Option<u32>, firing: Firing) -> Result<()> {
@@ -57,6 +59,14 @@ async fn set_inherited(
         }
     }
     if switches == table.switches {
+        return Ok(());
+    }
+    // Version 5 accepts these statements, and cannot read a switch.
+    if !writer.context.client.version().has(Feature::NewerSchemas) {
+        let (name, version) = (&table.name, Feature::NewerSchemas.since());
+        let message =
+            format!("the inherited triggers of \"{name}\" follow those of its parent until cluster version {version}");
+        writer.context.env.notice(Notice::warning(SqlState::WARNING, message));
         return Ok(());
     }
     writer.put_table(Table { switches, ..Table::clone(&table) }).await
