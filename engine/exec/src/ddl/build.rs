@@ -80,9 +80,9 @@ pub async fn build_index(writer: &mut Writer<'_, '_>, table: &Table, index: &Ind
     tracker.update(|progress| progress.index = index.id.0);
     while let Some(mut page) = rows.next(writer).await? {
         writer.context.env.facts.job.wrote(page.len());
-        tracker.update(|progress| progress.rows += page.len() as u64);
         compute(writer.context.env, &writer.view, &layout, &bound, &mut page).await?;
         bulk.write(writer, Some(0), &page).await?;
+        tracker.update(|progress| progress.rows += page.len() as u64);
     }
     bulk.finish(writer.context.client).await
 }
