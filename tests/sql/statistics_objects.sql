@@ -200,12 +200,31 @@ REINDEX
 CREATE VIEW marked AS SELECT string_agg(indexrelid::regclass::text, ' ') AS name FROM pg_index WHERE indisclustered;
 TABLE marked; CLUSTER message USING by_team; TABLE marked; CREATE TABLE draft (LIKE message INCLUDING INDEXES)
 ----
+CREATE VIEW
+name
+NULL
+SELECT 1
+CLUSTER
+name
+by_team
+SELECT 1
+CREATE TABLE
 
 REINDEX INDEX CONCURRENTLY by_team
 ----
+REINDEX
 
 TABLE marked; ALTER TABLE message SET WITHOUT CLUSTER; TABLE marked; DROP TABLE draft; DROP VIEW marked
 ----
+name
+by_team
+SELECT 1
+ALTER TABLE
+name
+NULL
+SELECT 1
+DROP TABLE
+DROP VIEW
 
 BEGIN READ ONLY; CHECKPOINT; COMMIT
 ----
