@@ -82,15 +82,15 @@ SELECT jsonb_populate_record(p, '{"a": 9}') FROM t
 ERROR 23514: value for domain rising violates check constraint "rising_check"
 
 -- A value of a domain and its cast are two keys of grouping sets.
-SELECT w, w::text AS base, grouping(w, w::text) FROM t GROUP BY CUBE (w, w::text) ORDER BY 3, 1, 2
+SELECT * FROM (SELECT w, w::text AS base, grouping(w, w::text) FROM t GROUP BY CUBE (w, w::text) OFFSET 0) s ORDER BY 3, 1, 2
 ----
 w | base | grouping
 x | x | 0
 y | y | 0
 x | NULL | 1
 y | NULL | 1
-NULL | y | 2
 NULL | x | 2
+NULL | y | 2
 NULL | NULL | 3
 SELECT 7
 
