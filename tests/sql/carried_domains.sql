@@ -123,3 +123,10 @@ x | x
 y | y
 NULL | NULL
 SELECT 3
+
+-- The column of a subquery keeps its base type beside others.
+SELECT pg_typeof(base), pg_typeof(w), pg_typeof(i) FROM (SELECT w::text AS base, w, n::int AS i FROM t WHERE id = 1) s
+----
+pg_typeof | pg_typeof | pg_typeof
+text | word | integer
+SELECT 1

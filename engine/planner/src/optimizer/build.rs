@@ -21,7 +21,7 @@ use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, InitPlan, JoinKind, Node, NodeKind, SortKey, TableFunction};
 use quorate_types::error::{Error, Result};
 use quorate_types::stack::Room;
-use quorate_types::{Type, Value, meter};
+use quorate_types::{CastKind, Type, Value, meter};
 use std::collections::BTreeSet;
 
 /// Maximum nodes of an expression that is merged into another: each step would copy a larger one.
@@ -499,11 +499,15 @@ fn may_merge(exprs: &[Expr], inner: &[Expr]) -> bool {
 /// Replaces slots by the expressions of the projection below.
 pub(super) fn put_in(expr: &mut Expr, inner: &[Expr]) {
     expr.transform(&mut |part| {
-        if let Expr::Column { slot, .. } = part
-            && let Some(found) = inner.get(*slot)
-        {
-            *part = found.clone();
-        }
+        let Expr::Column { slot, ty } = part else { return };
+        let Some(found) = inner.get(*slot) else { return };
+        // A subquery's cast from a domain to its base type shows only in the type of the column that reads it.
+        let leaves_domain = found.declared_ty().is_domain() && !ty.is_domain();
+        *part = match found {
+            _ if !leaves_domain => found.clone(),
+            Expr::Column { slot, .. } => Expr::column(*slot, ty.clone()),
+            _ => Expr::Cast { input: Box::new(found.clone()), to: ty.clone(), kind: CastKind::Explicit },
+        };
     });
 }
 
