@@ -197,6 +197,13 @@ SELECT 4
 DROP DOMAIN
 DROP EXTENSION
 
+CREATE EXTENSION citext; CREATE EXTENSION hstore;
+SELECT castsource::regtype::text, casttarget::regtype::text, castfunc::regprocedure, castcontext, castmethod, count(*) AS types
+FROM pg_cast c JOIN pg_depend ON (classid, objid, refclassid) = ('pg_cast'::regclass, c.oid, 'pg_type'::regclass)
+GROUP BY castsource, casttarget, 3, 4, 5 ORDER BY castsource::regtype::text COLLATE "C", casttarget::regtype::text COLLATE "C";
+DROP EXTENSION citext, hstore
+----
+
 SELECT name, version, schema FROM pg_available_extension_versions() WHERE name = 'plpgsql'
 ----
 name | version | schema

@@ -155,7 +155,7 @@ fn members(rows: &mut Rows<'_>) {
     for Installed { id, name, schema } in installed(rows) {
         let classes = OperatorClass::all().iter().filter(|class| class.extension == Some(name));
         let classes = classes.flat_map(|class| [(OPERATOR_CLASS, class.oid), (OPERATOR_FAMILY, class.oid)]);
-        let types = types_of(name).flat_map(|ty| [ty.oid(), ty.array_oid()]);
+        let types = types_of(name).map(|ty| ty.oid());
         let tables = [(super::routines::PG_PROC, "pg_proc"), (OPERATOR, "pg_operator"), (CAST, "pg_cast")];
         let declared = tables.into_iter().flat_map(|(class, table)| {
             let ids = system::member_rows(name, table).iter().filter_map(|row| row.first()?.as_i64());
@@ -165,8 +165,22 @@ fn members(rows: &mut Rows<'_>) {
         for (class, member) in classes.chain(types.map(|ty| (TYPE, ty))).chain(declared).chain(methods) {
             super::depend::depends(rows, (class, member, 0), (EXTENSION, id, 0), 'e');
         }
+        types_of(name).for_each(|ty| users_of_type(rows, name, &ty));
         if schema != system::PG_CATALOG_ID {
             super::depend::depends(rows, (EXTENSION, id, 0), (NAMESPACE, schema.0, 0), 'n');
+        }
+    }
+}
+
+/// The array over a type of an extension, and the casts from and to that type.
+fn users_of_type(rows: &mut Rows<'_>, extension: &str, ty: &Type) {
+    let used = (TYPE, ty.oid(), 0);
+    super::depend::depends(rows, (TYPE, ty.array_oid(), 0), used, 'i');
+    for row in system::member_rows(extension, "pg_cast") {
+        if let [Value::Oid(cast), source, target, ..] = row.as_slice()
+            && [source, target].contains(&&oid(ty.oid()))
+        {
+            super::depend::depends(rows, (CAST, *cast, 0), used, 'n');
         }
     }
 }

@@ -1,12 +1,12 @@
-//! Members of extensions as rows of PostgreSQL's catalogs: the functions that read and write their types, and all functions,
-//! aggregates, operators and casts of `vector`. They are made from the declarations, and only a database that has the extension
+//! Members of extensions as rows of PostgreSQL's catalogs: the functions that read and write their types, their casts, and all
+//! functions, aggregates and operators of `vector`. They are made from the declarations, and only a database that has the extension
 //! lists them, in its schema.
 
 use super::{FACTS, PG_CATALOG_ID, by_name, oid_at, value};
 use quorate_function::extension::vector::{OF_HALFVEC, OF_VECTOR, OPERATORS, OTHERS};
 use quorate_function::{Builtin, Param, Signature};
-use quorate_types::named::base::OF_EXTENSIONS;
 use quorate_types::named::base::vector::{HALFVEC, VECTOR};
+use quorate_types::named::base::{OF_EXTENSIONS, citext::CITEXT, hstore::HSTORE, inet::INET};
 use quorate_types::{CastKind, Type, TypeContext, Value, can_cast, oid};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -64,8 +64,11 @@ struct Members {
 impl Members {
     fn of(extension: &str, oids: Range<u32>) -> Members {
         let mut members = Members { rows: BTreeMap::new(), functions: Vec::new(), unused: oids };
-        if extension == "vector" {
-            members.of_vector();
+        match extension {
+            "vector" => members.of_vector(),
+            "citext" => members.casts_of_citext(),
+            "hstore" => members.casts_of_hstore(),
+            _ => {}
         }
         for (_, base) in OF_EXTENSIONS.iter().filter(|(owner, _)| *owner == extension) {
             members.io_functions(&base.ty());
@@ -84,6 +87,32 @@ impl Members {
             self.operator(id, &signature);
             self.cast(id, &signature);
         }
+    }
+
+    fn casts_of_citext(&mut self) {
+        let own = CITEXT.ty();
+        for string in [Type::Text, Type::Varchar(None), Type::Char(None)] {
+            self.cast_between(&own, &string, None);
+        }
+        for string in [Type::Text, Type::Varchar(None)] {
+            self.cast_between(&string, &own, None);
+        }
+        for from in [Type::Char(None), Type::Bool, INET.ty()] {
+            self.cast_by("citext", &from, &own);
+        }
+    }
+
+    fn casts_of_hstore(&mut self) {
+        let own = HSTORE.ty();
+        self.cast_by("hstore", &Type::array_of(Type::Text), &own);
+        self.cast_by("hstore_to_json", &own, &Type::Json);
+        self.cast_by("hstore_to_jsonb", &own, &Type::Jsonb);
+    }
+
+    /// Adds a cast and its function.
+    fn cast_by(&mut self, name: &str, from: &Type, to: &Type) {
+        let function = self.function(name, 'f', &[from.oid()], to.oid());
+        self.cast_between(from, to, Some(function));
     }
 
     /// Adds those that are not declared as functions of SQL.
@@ -182,17 +211,24 @@ impl Members {
     /// Adds the cast of a function that takes a value, a modifier and a flag.
     fn cast(&mut self, function: u32, signature: &Signature) {
         let [from, _, Param::Fixed(Type::Bool)] = signature.params.as_slice() else { return };
-        let (id, from, to) = (self.next_oid(), fixed(from), fixed(&signature.result));
-        let context = if can_cast(from, to, CastKind::Implicit) { 'i' } else { 'a' };
+        self.cast_between(fixed(from), fixed(&signature.result), Some(function));
+    }
+
+    /// Adds a cast. Without a function, it keeps the bytes.
+    fn cast_between(&mut self, from: &Type, to: &Type, function: Option<u32>) {
+        let contexts = [(CastKind::Implicit, 'i'), (CastKind::Assignment, 'a')];
+        let context =
+            contexts.into_iter().find(|(kind, _)| can_cast(from, to, *kind)).map_or('e', |(_, letter)| letter);
+        let id = self.next_oid();
         self.push(
             "pg_cast",
             id,
             &[
                 ("castsource", &from.oid()),
                 ("casttarget", &to.oid()),
-                ("castfunc", &function),
+                ("castfunc", &function.unwrap_or(0)),
                 ("castcontext", &context),
-                ("castmethod", &'f'),
+                ("castmethod", &function.map_or('b', |_| 'f')),
             ],
         );
     }
