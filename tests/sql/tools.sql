@@ -203,6 +203,22 @@ FROM pg_cast c JOIN pg_depend ON (classid, objid, refclassid) = ('pg_cast'::regc
 GROUP BY castsource, casttarget, 3, 4, 5 ORDER BY castsource::regtype::text COLLATE "C", casttarget::regtype::text COLLATE "C";
 DROP EXTENSION citext, hstore
 ----
+CREATE EXTENSION
+CREATE EXTENSION
+castsource | casttarget | castfunc | castcontext | castmethod | types
+boolean | citext | citext(boolean) | a | f | 1
+character | citext | citext(character) | a | f | 1
+character varying | citext | - | a | b | 1
+citext | character | - | a | b | 1
+citext | character varying | - | i | b | 1
+citext | text | - | i | b | 1
+hstore | json | hstore_to_json(hstore) | e | f | 1
+hstore | jsonb | hstore_to_jsonb(hstore) | e | f | 1
+inet | citext | citext(inet) | a | f | 1
+text | citext | - | a | b | 1
+text[] | hstore | hstore(text[]) | e | f | 1
+SELECT 11
+DROP EXTENSION
 
 SELECT name, version, schema FROM pg_available_extension_versions() WHERE name = 'plpgsql'
 ----
