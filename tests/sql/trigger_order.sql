@@ -437,3 +437,11 @@ CREATE FUNCTION
 CREATE TRIGGER
 ERROR 23514: new row for relation "one_half" violates partition constraint
 DETAIL: Failing row contains (2).
+
+-- A statement begins once, also if only its cascade sets the column of a statement trigger.
+CREATE TABLE branch (id int PRIMARY KEY, parent int REFERENCES branch ON UPDATE CASCADE); INSERT INTO branch VALUES (1, NULL), (2, 1);
+CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE NOTICE '% %', TG_WHEN, TG_OP; RETURN NULL; END$$;
+CREATE TRIGGER first BEFORE UPDATE OF parent ON branch EXECUTE FUNCTION announce();
+CREATE TRIGGER last AFTER UPDATE OF parent ON branch EXECUTE FUNCTION announce();
+UPDATE branch SET id = 3 WHERE id = 1; UPDATE branch SET parent = NULL
+----

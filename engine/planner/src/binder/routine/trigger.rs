@@ -53,7 +53,7 @@ impl Binder<'_> {
         set: &[usize],
         is_named: bool,
     ) -> Result<Option<Arc<Triggers>>> {
-        let mut list = Vec::new();
+        let (mut list, mut must_begin) = (Vec::new(), false);
         // Row triggers fire where the rows are stored: in a partition also those of the tables above it.
         let fires = |it: &Trigger| if it.for_each_row { table.partitioning.is_none() } else { is_named };
         let own = table.triggers.iter().map(|known| (table, known, known.firing));
@@ -64,6 +64,9 @@ impl Binder<'_> {
             let is_set =
                 |column: &crate::catalog::Column| set.iter().any(|place| table.columns[*place].name == column.name);
             if !known.columns.is_empty() && !known.columns.iter().filter_map(|id| owner.column(*id)).any(is_set) {
+                // A statement that has begun without this trigger does not begin again for its cascades.
+                must_begin |=
+                    trigger.events.has(Events::UPDATE) && !known.for_each_row && !table.foreign_keys.is_empty();
                 trigger.events.0 &= !Events::UPDATE.0;
             }
             if trigger.events != Events::default() {
@@ -71,7 +74,7 @@ impl Binder<'_> {
             }
         }
         list.indirect_sort_by(|one, other| one.trigger.name.cmp(&other.trigger.name));
-        Ok((!list.is_empty()).then(|| Arc::new(Triggers { table: table.clone(), events, list })))
+        Ok((must_begin || !list.is_empty()).then(|| Arc::new(Triggers { table: table.clone(), events, list })))
     }
 
     fn bound_trigger(&mut self, table: &Arc<Table>, owner: &Table, trigger: Trigger) -> Result<BoundTrigger> {
