@@ -88,6 +88,15 @@ pub const EXPLAINED: &[Explanation] = &[
         },
     },
     Explanation {
+        name: "constants beside NULL",
+        why: "Quorate folds a strict operator with a NULL operand at once; PostgreSQL first computes the other one if it is constant",
+        fits: |left, right, sql, _| {
+            left.state().is_some_and(|state| state.starts_with("22"))
+                && right.state().is_none()
+                && has_null_operand(sql)
+        },
+    },
+    Explanation {
         name: "infinite intervals",
         why: "PostgreSQL has had them since version 17, and before that refuses the arithmetic that gives one",
         fits: |left, right, sql, _| {
@@ -150,6 +159,14 @@ fn meets_values(left: &Answer, right: &Answer) -> bool {
         answer.state().is_none_or(|state| state.starts_with("22") || ["21000", "0A000"].contains(&state))
     };
     of_value(left) && of_value(right)
+}
+
+/// Whether a NULL stands beside an arithmetic operator.
+fn has_null_operand(sql: &str) -> bool {
+    let is_operator = |word: &str| ["+", "-", "*", "/", "%"].contains(&word);
+    let is_null = |word: &str| word.trim_start_matches('(').starts_with("NULL::");
+    let words = Vec::from_iter(sql.split(' '));
+    words.windows(2).any(|pair| is_operator(pair[0]) && is_null(pair[1]) || is_null(pair[0]) && is_operator(pair[1]))
 }
 
 /// Whether a statement takes one of several equal values.

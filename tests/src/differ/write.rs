@@ -49,8 +49,12 @@ impl Author<'_> {
             }
             Tree::All(vec![Tree::words("VALUES "), Tree::List(rows, ", ")])
         } else {
-            let ordered = (1..=types.len()).filter(|at| known(types[at - 1]).classes.contains('T'));
-            let ordered: Vec<String> = ordered.map(|at| at.to_string()).collect();
+            // The order decides which of two conflicting rows is kept, so a type without one is sorted by its text.
+            let key = |(at, ty): (usize, &&str)| match known(ty).classes.contains('T') {
+                true => (at + 1).to_string(),
+                false => format!("new.c{at}::text COLLATE \"C\""),
+            };
+            let ordered: Vec<String> = types.iter().enumerate().map(key).collect();
             let query = self.query(&types, &[]);
             let tail = Tree::words(format!(") AS new ORDER BY {}", ordered.join(", ")));
             Tree::All(vec![Tree::words("SELECT * FROM ("), query, tail])
