@@ -13,8 +13,9 @@ GROUP = 1
 # The tabs of an object, by their routes.
 TABS = ["obj", "sql", "stats", "dependency", "dependent"]
 CHARTS = "session_stats,tps_stats,ti_stats,to_stats,bio_stats"
-# These have different members on the two servers. They are opened, but not printed.
-BUILT_IN = {"catalog", "role", "language", "tablespace"}
+# These have different members on the two servers. They are opened, but not printed. The casts of an extension have low OIDs
+# in Quorate, so pgAdmin lists them only among the system's objects.
+BUILT_IN = {"cast", "catalog", "role", "language", "tablespace"}
 # The extension's functions are in the first of these schemas, and only Quorate has the second.
 BUILT_IN_SCHEMAS = {"public", "quorate"}
 # pgAdmin tells the kind of a related object by its OID alone. In Quorate a key has the OID of its index, and a rule that of its
