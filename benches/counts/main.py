@@ -75,7 +75,9 @@ def read_profile(path: Path) -> tuple[int, int]:
 
 
 def callgrind(out: Path) -> list[str]:
-    return ["valgrind", "--quiet", "--tool=callgrind", "--compress-strings=no", f"--callgrind-out-file={out}"]
+    # Valgrind runs one thread at a time. Its default order may starve the one that ends a large commit, whose locks later reads then pass.
+    options = ["--quiet", "--fair-sched=yes", "--compress-strings=no"]
+    return ["valgrind", "--tool=callgrind", *options, f"--callgrind-out-file={out}"]
 
 
 def count_embedded(program: str, folder: Path) -> Iterator[Count]:
