@@ -65,7 +65,7 @@ impl Firing {
 /// The state of an inherited row trigger in a partition and the tables below that. One whose trigger is gone has no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Switch {
-    /// Its OID in `pg_trigger`.
+    /// The OID under which `pg_trigger` lists the trigger for this partition, so that dumps keep the state.
     pub id: u32,
     pub trigger: u32,
     pub firing: Firing,
@@ -84,7 +84,7 @@ pub struct Inherited<'c> {
 }
 
 impl Inherited<'_> {
-    /// Its state in the partition.
+    /// The trigger's state in the partition: that of the switch, or else the parent's.
     pub fn firing(&self) -> Firing {
         self.switch.map_or(self.above.1, |switch| switch.firing)
     }

@@ -126,7 +126,7 @@ struct TypeDescriptor<'a> {
     schema: SchemaId,
     object: &'a Value,
     kind: &'static str,
-    /// Its `dtd_identifier`.
+    /// The `dtd_identifier`, which numbers the descriptors of one object.
     id: usize,
     /// `None` for a pseudo-type.
     ty: Option<&'a Type>,
