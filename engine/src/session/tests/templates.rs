@@ -141,3 +141,23 @@ async fn only_its_owner_changes_template1() {
     drop(session);
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn a_copy_keeps_the_parents_of_a_generated_key() {
+    let node = node().await;
+    let mut home = connect(node.gateway(), "postgres").await.unwrap();
+    let objects = [
+        "CREATE TABLE parent (source regclass, id oid GENERATED ALWAYS AS (source::oid) STORED PRIMARY KEY)",
+        "CREATE TABLE child (id oid REFERENCES parent)",
+        "INSERT INTO parent VALUES ('child'); INSERT INTO child SELECT id FROM parent",
+        "CREATE DATABASE second TEMPLATE postgres",
+    ];
+    run_all(&mut home, &objects).await;
+    let mut second = connect(node.gateway(), "second").await.unwrap();
+    assert_eq!(
+        answer(&mut second, "SELECT source FROM child JOIN parent USING (id)").await,
+        "source\nchild\nSELECT 1\n"
+    );
+    drop((home, second));
+    node.shutdown().await.unwrap();
+}

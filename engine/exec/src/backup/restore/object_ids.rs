@@ -6,7 +6,7 @@
 use crate::Row;
 use crate::ddl::writer::Writer;
 use quorate_planner::binder::bind_row_rules;
-use quorate_planner::catalog::{Column, Descriptor, Table, renumbered_oid};
+use quorate_planner::catalog::{CatalogView, Column, Descriptor, Table, renumbered_oid};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, stack};
 use std::collections::BTreeMap;
@@ -41,7 +41,8 @@ impl NewIds {
                 *value = self.translate(value, &column.ty)?;
             }
         }
-        let is_stored = |column: &Column| column.generated && !column.is_virtual;
+        let is_stored =
+            |column: &Column| column.generated && !column.is_virtual && !is_linked(&writer.view, table, column);
         if !table.columns.iter().any(is_stored) {
             return Ok(());
         }
@@ -70,6 +71,15 @@ impl NewIds {
             _ => value.clone(),
         })
     }
+}
+
+/// Whether a column may be one side of a foreign key. Such a column is not computed again, since the other side would keep the old
+/// values.
+fn is_linked(catalog: &CatalogView, table: &Table, column: &Column) -> bool {
+    let mut lineage = catalog.table(table.id).into_iter().chain(catalog.ancestors(table));
+    let mut unique_keys = table.all_indexes().filter(|index| index.unique).flat_map(|index| &index.columns);
+    let is_parent = lineage.any(|it| !it.referenced_by.is_empty()) && unique_keys.any(|key| key.column == column.id);
+    is_parent || table.foreign_keys.iter().any(|key| key.columns.contains(&column.id))
 }
 
 /// Whether a type is or contains one of the `reg*` types. A plain `oid` may be any number.
