@@ -41,7 +41,7 @@ sql() { psql -qAt -v ON_ERROR_STOP=1 "$(url "$1")" -c "$2"; } # SYSTEM STATEMENT
 # For short statements: psql measures them without its own start.
 timed_by_psql() { # SYSTEM WORK STATEMENT
   psql -qAt -v ON_ERROR_STOP=1 "$(url "$1")" -c 'select 1' -c '\timing on' -c "$3" |
-    awk '/^Time/ { printf "%.4f\n", $2 / 1000 }' >>"$dir/$1.$2"
+    awk '/^Time/ { printf "%.6f\n", $2 / 1000 }' >>"$dir/$1.$2"
 }
 points() { # SYSTEM: seconds of one read, 8 clients
   printf '\\set id random(1, %s)\nselect t from big where id = :id;\n' "$rows" >"$dir/point.sql"
@@ -74,12 +74,13 @@ changes() { # SYSTEM
   timed "$1" delete-after-update sql "$1" "delete from again where id % 2 = 0"
 }
 
-report() { # WORK...: median of each system and their ratio
+report() { # WORK...: the median of each system, and that of the turns' ratios, Quorate's time over PostgreSQL's
+  local work turns
   printf '%-28s %12s %12s %8s\n' "" PostgreSQL Quorate ratio
   for work in "$@"; do
-    local p q
-    p=$(median <"$dir/postgres.$work") q=$(median <"$dir/quorate.$work")
-    printf '%-28s %10.4f s %10.4f s %8s\n' "$work" "$p" "$q" "$(ratio "$q" "$p")"
+    turns=$(turn_ratios "$dir/postgres.$work" "$dir/quorate.$work")
+    printf '%-28s %10.4f s %10.4f s %8s   turns %s\n' "$work" "$(median <"$dir/postgres.$work")" "$(median <"$dir/quorate.$work")" \
+      "$(median <<<"$turns")" "$(paste -sd ' ' <<<"$turns")"
   done
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A node beside long queries, and a cluster beyond its capacity. Prints one line for each, and fails if one misses its aim.
+# A node beside long queries, and a cluster beyond its capacity. Prints the figures of each, and fails if one misses its aim.
 #
 #   reads      the median read by key beside two long queries for each processor: under 1 ms, or three times PostgreSQL's at most
 #   overload   three nodes are offered twice their best rate of transfers: they serve 0.8 of it, with no election, within their memory
@@ -19,6 +19,7 @@ total() { # METRIC: its sum over the three nodes
   for n in 1 2 3; do curl -fsS "http://$(http "$n")/metrics"; done | awk -v name="$1" '$1 == name { sum += $2 } END { printf "%d\n", sum }'
 }
 peak_mib() { for pid in "${pids[@]}"; do awk '/^VmHWM/ { print int($2 / 1024) }' "/proc/$pid/status"; done | sort -n | tail -n 1; }
+cpu_ticks() { for pid in "${pids[@]}"; do cat "/proc/$pid/stat"; done | awk '{ sum += $14 + $15 } END { print sum }'; }
 report() { # LINE CONDITION, in awk's words
   if awk "BEGIN { exit !($2) }"; then echo "$1"; else echo "$1: MISSED" && missed=1; fi
 }
@@ -26,7 +27,7 @@ report() { # LINE CONDITION, in awk's words
 median_read() { # URL: in milliseconds
   rm -f "$dir"/latency.*
   pgbench -n -M prepared -T $((time / 10 + 1)) -f "$dir/read.sql" -l --log-prefix "$dir/latency" "$1" >/dev/null
-  awk '{ printf "%.2f\n", $3 / 1000 }' "$dir"/latency.* | median
+  awk '{ printf "%.3f\n", $3 / 1000 }' "$dir"/latency.* | median
 }
 
 median_read_beside_long_queries() { # URL
@@ -58,8 +59,9 @@ reads() {
   report "reads by key beside $((2 * $(nproc))) long queries: $ours ms, PostgreSQL $theirs ms" "$ours < 1 || $ours <= 3 * $theirs"
 }
 
-transfers() { # SECONDS CLIENTS [FLAG...]: the transfers a second through all nodes
-  local n runs=()
+transfers() { # SECONDS CLIENTS [FLAG...]: the transfers a second through all nodes, and the nodes' microseconds of CPU for each
+  local n runs=() before
+  before=$(cpu_ticks)
   for n in 1 2 3; do
     pgbench -n -M prepared -T "$1" -c "$2" --max-tries 100 -D "accounts=$accounts" -f "$dir/transfer.sql" "${@:3}" "$(url "$n")" \
       >"$dir/transfers$n.out" &
@@ -69,11 +71,12 @@ transfers() { # SECONDS CLIENTS [FLAG...]: the transfers a second through all no
     wait "${runs[n - 1]}" || fail "a client of node $n has failed"
     none_failed "$dir/transfers$n.out"
   done
-  awk '/^tps/ { sum += $3 } END { printf "%d\n", sum }' "$dir"/transfers?.out
+  awk -v micros=$((($(cpu_ticks) - before) * 1000000 / $(getconf CLK_TCK))) '/actually processed/ { count += $NF } /^tps/ { rate += $3 }
+    END { printf "%d %d\n", rate, micros / count }' "$dir"/transfers?.out
 }
 
 overload() {
-  local n best served elections peak
+  local n figures best best_cpu served served_cpu elections peak
   cat >"$dir/transfer.sql" <<'END'
 \set payer random(1, :accounts)
 \set payee random(1, :accounts)
@@ -92,11 +95,14 @@ END
   sql 1 'CREATE TABLE account (id int PRIMARY KEY, balance bigint NOT NULL);
     CREATE TABLE transfer (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), payer int, payee int)'
   sql 1 "INSERT INTO account SELECT n, 0 FROM generate_series(1, $accounts) n"
-  best=$(for n in 4 16 64; do transfers $((time / 3)) "$n"; done | sort -n | tail -n 1)
+  figures=$(for n in 4 16 64; do transfers $((time / 3)) "$n"; done | sort -n | tail -n 1)
+  read -r best best_cpu <<<"$figures"
   elections=$(total quorate_raft_leader_changes_total)
-  served=$(transfers "$time" "$clients" --rate $((2 * best / 3 + 1)))
+  figures=$(transfers "$time" "$clients" --rate $((2 * best / 3 + 1)))
+  read -r served served_cpu <<<"$figures"
   elections=$(($(total quorate_raft_leader_changes_total) - elections)) peak=$(peak_mib)
   holds 1 'SELECT sum(balance) = 0 FROM account' || fail 'the balances do not add up'
+  echo "best load: $best transfers a second, $best_cpu us of CPU each; overload: $served a second, $served_cpu us each"
   report "twice the best load of $best transfers a second: $(ratio "$served" "$best") of it served, $elections elections, \
 $peak of $memory_mib MiB, $(total quorate_admission_delays_total) transactions delayed" \
     "$served >= 0.8 * $best && $elections == 0 && $peak <= $memory_mib"

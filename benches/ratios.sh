@@ -14,6 +14,7 @@
 #
 # Each database is loaded once. --runs counts the pairs of turns. --ramp is the warm-up before a server's first turn, in
 # seconds; later turns have a fifth of it. The servers listen on the 60 ports above $PORT (7500).
+# Each rate is followed by the CPU time of all of a system's servers within its turns, for each new order, transaction or login.
 # With --against, another binary of Quorate, such as the last release, takes PostgreSQL's place in single, repl and points.
 # These rows then warm up only once, and also give the servers' CPU time within the turns, for each new order or read.
 # Many short turns steady that figure: --seconds 2 --runs 31.
@@ -81,16 +82,36 @@ start_quorate_repl() {
 }
 
 report() { # LABEL NAME FILE NAME FILE: the medians of two series, and that of their ratios, the second to the first
-  paste "$5" "$3" | awk '{ printf "%.2f\n", $1 / $2 }' >"$dir/ratios"
-  printf '%-23s %-10s %9.1f   %-9s %9.1f   ratio %s   turns %s\n' "$1" "$2" "$(median <"$3")" "$4" "$(median <"$5")" \
+  turn_ratios "$3" "$5" >"$dir/ratios"
+  printf '%-33s %-10s %9.1f   %-9s %9.1f   ratio %s   turns %s\n' "$1" "$2" "$(median <"$3")" "$4" "$(median <"$5")" \
     "$(median <"$dir/ratios")" "$(paste -sd ' ' "$dir/ratios")"
 }
+report_rates() { # as `report`, for files that `metered` has written
+  report "$@"
+  report "$1, CPU in us" "$2" "$3.cpu" "$4" "$5.cpu"
+}
+# Runs a command that prints a rate and a count. Appends the rate to FILE, and the servers' CPU time over the count to FILE.cpu.
+metered() { # SYSTEM FILE COMMAND...
+  local ticks figures rate count
+  ticks=$(server_ticks "$1")
+  figures=$("${@:3}")
+  ticks=$(($(server_ticks "$1") - ticks))
+  read -r rate count <<<"$figures"
+  echo "$rate" >>"$2"
+  awk -v ticks="$ticks" -v hz="$(getconf CLK_TCK)" -v count="$count" 'BEGIN { printf "%.1f\n", ticks / hz * 1e6 / count }' >>"$2.cpu"
+}
+new_orders() { field "$dir/run.json" new_orders | tr -d '[' | cut -d , -f 1; } # of the last TPC-C run, with those of its warm-up
+tpcc_figures() { # as `tpcc`: prints the NOPM and the new orders
+  local nopm
+  nopm=$(tpcc "$@") && echo "$nopm $(new_orders)"
+}
+pgbench_figures() { pgbench "$@" | awk '/actually processed/ { count = $NF } /^tps/ { print $3, count }'; } # prints the rate and the count
 warming() { # RUN: the seconds before that turn. The first warms the caches, and lets leaders move to where they are used.
   echo $(($1 == 1 ? ramp : ramp / 5))
 }
-turn() { # SYSTEM KIND RUN URL: appends a NOPM for each protocol
-  tpcc "$4" prepared "$3" "$(warming "$3")" >>"$dir/$1-$2.prepared"
-  if wanted "$2"; then tpcc "$4" simple "$3" $((ramp / 5)) >>"$dir/$1-$2.simple"; fi
+turn() { # SYSTEM KIND RUN URL: one with each protocol
+  metered "$1" "$dir/$1-$2.prepared" tpcc_figures "$4" prepared "$3" "$(warming "$3")"
+  if wanted "$2"; then metered "$1" "$dir/$1-$2.simple" tpcc_figures "$4" simple "$3" $((ramp / 5)); fi
 }
 timed_load() { # URL: prints the seconds, without those of ANALYZE
   "$quorate" bench tpcc init --url "$1" -w "$warehouses" 2>&1 | awk '$1 == "loaded" { print $5; found = 1 } END { exit !found }'
@@ -109,29 +130,29 @@ compare() { # KIND
     turn quorate "$1" "$run" "$q_url"
   done
   if [ "$1" = repl ] && wanted spread; then
-    for run in $(seq "$runs"); do tpcc "$q_urls" prepared "$run" "$(warming "$run")" >>"$dir/spread"; done
+    for run in $(seq "$runs"); do metered quorate "$dir/spread" tpcc_figures "$q_urls" prepared "$run" "$(warming "$run")"; done
   fi
   check "$q_url"
   end_round
   if wanted "$1"; then report "$1 load, seconds" PostgreSQL "$dir/postgres.load" Quorate "$dir/quorate.load"; fi
   for protocol in simple prepared; do
-    if wanted "$1"; then report "$1 $protocol" PostgreSQL "$dir/postgres-$1.$protocol" Quorate "$dir/quorate-$1.$protocol"; fi
+    if wanted "$1"; then report_rates "$1 $protocol" PostgreSQL "$dir/postgres-$1.$protocol" Quorate "$dir/quorate-$1.$protocol"; fi
   done
-  if [ "$1" = repl ] && wanted spread; then report "spread prepared" "one node" "$dir/quorate-repl.prepared" "all nodes" "$dir/spread"; fi
+  if [ "$1" = repl ] && wanted spread; then report_rates "spread prepared" "one node" "$dir/quorate-repl.prepared" "all nodes" "$dir/spread"; fi
   rm -rf "$dir"/pg-* "$dir"/q?
 }
 
 load_pgbench() { pgbench -i -q -s "$scale" "$1" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }; } # URL
-pgbench_tps() { # URL ROW SECONDS
+pgbench_row() { # URL ROW SECONDS
   local script=$2 count=$clients
   case $2 in one-client) script=tpcb-like count=1 ;; points) script=select-only ;; esac
-  pgbench -n -b "$script" -M prepared -c "$count" -j $((count > 1 ? 2 : 1)) -T "$3" --max-tries 100 "$1" | awk '/^tps/ { print $3 }'
+  pgbench_figures -n -b "$script" -M prepared -c "$count" -j $((count > 1 ? 2 : 1)) -T "$3" --max-tries 100 "$1"
 }
 pgbench_turn() { # SYSTEM URL RUN ROW...
   local system=$1 url=$2 row
-  pgbench_tps "$url" "$4" $(($(warming "$3") + 1)) >/dev/null
+  pgbench_row "$url" "$4" $(($(warming "$3") + 1)) >/dev/null
   shift 3
-  for row in "$@"; do pgbench_tps "$url" "$row" "$seconds" >>"$dir/$system.$row"; done
+  for row in "$@"; do metered "$system" "$dir/$system.$row" pgbench_row "$url" "$row" "$seconds"; done
 }
 compare_pgbench() {
   local rows=() row url
@@ -147,7 +168,7 @@ compare_pgbench() {
     pgbench_turn quorate "$q_url" "$run" "${rows[@]}"
   done
   stop_all
-  for row in "${rows[@]}"; do report "$row prepared" PostgreSQL "$dir/postgres.$row" Quorate "$dir/quorate.$row"; done
+  for row in "${rows[@]}"; do report_rates "$row prepared" PostgreSQL "$dir/postgres.$row" Quorate "$dir/quorate.$row"; done
   rm -rf "$dir"/pg-* "$dir"/q?
 }
 
@@ -164,7 +185,7 @@ if [ -n "$against" ]; then
       pgbench -n -b select-only -M prepared -c "$clients" -j 2 -T "$seconds" "$q_url" | awk '/actually processed/ { print $NF }'
     else
       tpcc "$q_url" prepared "$2" 0 >/dev/null || return
-      field "$dir/run.json" new_orders | tr -d '[' | cut -d , -f 1
+      new_orders
     fi
   }
   releases() { # ROW
@@ -206,17 +227,13 @@ if wanted single; then compare single; fi
 if wanted repl spread; then compare repl; fi
 if wanted points simple-update tpcb-like one-client; then compare_pgbench; fi
 if wanted values; then
-  ticks_with_children() { # PID: also those that have ended
-    local pid
-    for pid in "$1" $(pgrep -P "$1"); do cat "/proc/$pid/stat" 2>/dev/null || true; done | awk '{ sum += $14 + $15 + $16 + $17 } END { print sum }'
-  }
-  insert_values() { # URL PID: prints the nanoseconds for each row
+  insert_values() { # URL SYSTEM: prints the nanoseconds for each row
     local before
-    before=$(ticks_with_children "$2")
+    before=$(server_ticks "$2")
     psql -q -v ON_ERROR_STOP=1 -f "$dir/values.sql" "$1"
     # Background work counts if it falls within a second: Quorate's ANALYZE mostly does, PostgreSQL's and its checkpoint mostly not.
     sleep 1
-    echo $((($(ticks_with_children "$2") - before) * 1000000000 / $(getconf CLK_TCK) / inserted))
+    echo $((($(server_ticks "$2") - before) * 1000000000 / $(getconf CLK_TCK) / inserted))
   }
   inserted=200000
   start_postgres_single
@@ -226,8 +243,8 @@ if wanted values; then
     seq $((run * inserted)) $(((run + 1) * inserted - 1)) | awk -v q="'" '{
       printf "%s(%d, %d, %snote %d of many%s)%s", $1 % 1000 ? ", " : "insert into note values ", $1, $1 % 7, q, $1, q, $1 % 1000 == 999 ? ";\n" : ""
     }' >"$dir/values.sql"
-    insert_values "$pg_url" "$(head -n 1 "$dir/pg-a/postmaster.pid")" >>"$dir/postgres.values"
-    insert_values "$q_url" "${pids[0]}" >>"$dir/quorate.values"
+    insert_values "$pg_url" postgres >>"$dir/postgres.values"
+    insert_values "$q_url" quorate >>"$dir/quorate.values"
   done
   end_round
   report "values, CPU in ns" PostgreSQL "$dir/postgres.values" Quorate "$dir/quorate.values"
@@ -236,8 +253,7 @@ fi
 if wanted logins; then
   # Connections per second, each with a password (SCRAM-SHA-256) and one statement; both systems run, and take turns.
   logins() { # PORT SSLMODE
-    PGPASSWORD=secret PGSSLMODE=$2 pgbench -n -C -f "$dir/one.sql" -c 4 -j 2 -T "$seconds" -h 127.0.0.1 -p "$1" -U app postgres \
-      2>/dev/null | awk '/^tps/ { print $3 }'
+    PGPASSWORD=secret PGSSLMODE=$2 pgbench_figures -n -C -f "$dir/one.sql" -c 4 -j 2 -T "$seconds" -h 127.0.0.1 -p "$1" -U app postgres 2>/dev/null
   }
   echo 'select 1' >"$dir/one.sql"
   pg_primary pg-c "$pg_port"
@@ -254,10 +270,10 @@ if wanted logins; then
   PGPASSWORD=$(awk '$1 == "password" { print $2 }' "$dir/q1.log") psql -qc "create role app login password 'secret'" "$q_url"
   for mode in disable require; do
     for _ in $(seq "$runs"); do
-      logins "$pg_port" "$mode" >>"$dir/postgres.$mode"
-      logins "$q_port" "$mode" >>"$dir/quorate.$mode"
+      metered postgres "$dir/postgres.$mode" logins "$pg_port" "$mode"
+      metered quorate "$dir/quorate.$mode" logins "$q_port" "$mode"
     done
-    report "logins, TLS $mode" PostgreSQL "$dir/postgres.$mode" Quorate "$dir/quorate.$mode"
+    report_rates "logins, TLS $mode" PostgreSQL "$dir/postgres.$mode" Quorate "$dir/quorate.$mode"
   done
   stop_all
   rm -rf "$dir"/pg-* "$dir"/q?

@@ -1,4 +1,5 @@
-# What `ratios.sh` and `large.sh` share: starting PostgreSQL and Quorate below one temporary directory, and stopping them.
+# shellcheck shell=bash disable=SC2154
+# Starts PostgreSQL and Quorate below one temporary directory, measures them, and stops them. For `ratios.sh`, `large.sh` and others.
 # Sourced from the top folder of the project, with `set -euo pipefail`.
 #
 # Needs Debian's postgresql and postgresql-contrib (pgbench), and root (PostgreSQL runs as the user postgres).
@@ -6,7 +7,7 @@
 # Another binary than that of this source is measured with QUORATE=PATH.
 if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet; fi
 quorate=${QUORATE:-$PWD/target/release/quorate}
-pg=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)
+pg=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
 dir=$(mktemp -d "${TMPDIR:-/var/tmp}/ratios.XXXXXX")
 chmod 755 "$dir"
 chown postgres "$dir" # its sockets lie here
@@ -110,3 +111,18 @@ resident() { awk '/VmRSS/ { printf "%.0f MiB\n", $2 / 1024 }' "/proc/$1/status";
 peak() { awk '/VmHWM/ { printf "%.0f MiB\n", $2 / 1024 }' "/proc/$1/status"; }
 cpu_ticks_of() { local sum=0 pid; for pid in "$@"; do sum=$((sum + $(awk '{ print $14 + $15 }' "/proc/$pid/stat"))); done; echo "$sum"; }
 cpu_ticks() { cpu_ticks_of "${pids[@]}"; }
+family_ticks() { # PID: with its children, also those that have ended
+  local pid
+  # A child that is reaped between the two readings of its parent may have been missed, so the count is then repeated.
+  until for pid in "$1" $(pgrep -P "$1") "$1"; do cat "/proc/$pid/stat" 2>/dev/null || true; done | awk '
+    { own = $14 + $15; reaped = $16 + $17; sum += own + reaped } NR == 1 { first = reaped }
+    END { if (reaped != first) exit 1; print sum - own - reaped }'; do :; done
+}
+server_ticks() { # postgres|quorate: of all its servers that run
+  local file sum=0
+  if [ "$1" = quorate ]; then cpu_ticks && return; fi
+  for file in "$dir"/pg-*/postmaster.pid; do sum=$((sum + $(family_ticks "$(head -n 1 "$file")"))); done
+  echo "$sum"
+}
+# Prints the ratio of each turn, from two files with a line for each: the second figure over the first.
+turn_ratios() { paste "$1" "$2" | awk '{ printf "%.3f\n", $2 / $1 }'; }

@@ -41,14 +41,17 @@ def scan(bench: Bench, kind: str, operator: str) -> None:
         return took
 
     turns = [(turn(bench.pgvector), turn(bench.pgvector, HELPERS), turn(bench.quorate)) for _ in range(1 + TURNS)]
-    alone, parallel, ours = (medians(list(each)) for each in zip(*turns[1:], strict=True))
+    series = [list(each) for each in zip(*turns[1:], strict=True)]
+    alone, parallel, ours = map(medians, series)
+    better = series[0] if alone.elapsed <= parallel.elapsed else series[1]
+    each_turn = indexed.turn_ratios(better, series[2])
     times = (took.shown(1e3, 1) for took in (alone, parallel, ours))
     ratios = f"{ours.elapsed / min(alone.elapsed, parallel.elapsed):.2f}; {ours.cpu / min(alone.cpu, parallel.cpu):.2f}"
-    print(f"| `{kind} {operator}` |", " | ".join([*times, ratios]), "|", flush=True)
+    print(f"| `{kind} {operator}` |", " | ".join([*times, ratios, each_turn]), "|", flush=True)
 
 
 def exact(bench: Bench) -> None:
-    indexed.head("exact scan, ms: elapsed; CPU", "pgvector, one process", "pgvector, parallel", "Quorate", "ratio")
+    indexed.head("exact scan, ms: elapsed; CPU", "pgvector, one process", "pgvector, parallel", "Quorate", "ratio", "turns")
     for kind, operators in ("vector", ["<->", "<#>", "<=>"]), ("halfvec", ["<=>"]):
         for server in bench.pgvector, bench.quorate:
             server.create(kind, bench.rows.shape[1])

@@ -4,7 +4,7 @@ The effort of a search is raised by hnsw.ef_search. The time at a recall of 0.95
 of an effort with a higher recall, if that is less. With the filter pgvector scans iteratively, or it would lose rows.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -26,10 +26,10 @@ LARGE = 10
 
 class Point(NamedTuple):
     recall: float
-    took: Took
+    turns: list[Took]
 
     def __str__(self) -> str:
-        return f"{self.recall:.3f} | {self.took.shown(1e3, 2)}"
+        return f"{self.recall:.3f} | {medians(self.turns).shown(1e3, 2)}"
 
 
 class Search:
@@ -46,16 +46,16 @@ class Search:
             # pgvector may return too few rows, which only lowers its recall.
             if not self.ids.issuperset(ids) or (server.name == "Quorate" and len(set(ids)) != len(self.true[0])):
                 raise SystemExit(f"{server.name} answers {self.statement} with {ids}")
-        return Point(float(np.mean([len(true.intersection(ids)) / len(true) for true, ids in zip(self.true, found, strict=True)])), took)
+        return Point(float(np.mean([len(true.intersection(ids)) / len(true) for true, ids in zip(self.true, found, strict=True)])), [took])
 
     def measure(self, servers: list[Server], *settings: str) -> list[Point]:
         for server in servers:
             server.run(*(f"SET {setting}" for setting in settings))
         turns = [[self.turn(server) for server in servers] for _ in range(1 + TURNS)]
-        return [Point(own[0].recall, medians([point.took for point in own])) for own in zip(*turns[1:], strict=True)]
+        return [Point(own[0].recall, [took for point in own for took in point.turns]) for own in zip(*turns[1:], strict=True)]
 
-    def curves(self, title: str, servers: list[Server], least_recall: float = RECALL) -> list[Took]:
-        """Prints recall against time, and returns each server's time at RECALL. Quorate is the last, and must reach `least_recall` by default."""
+    def curves(self, title: str, servers: list[Server], least_recall: float = RECALL) -> list[list[Took]]:
+        """Prints recall against time, and returns each server's turns at RECALL. Quorate is the last, and must reach `least_recall` by default."""
         head(f"{title}: effort", *(f"{server.name}, recall | ms: elapsed; CPU" for server in servers))
         lines = []
         for effort in EFFORTS:
@@ -65,15 +65,16 @@ class Search:
                 raise SystemExit(f"Quorate's recall is below {least_recall}")
             if effort >= DEFAULT_EFFORT and all(point.recall >= 0.99 for point in lines[-1]):
                 break
-        return [at_recall(list(points)) for points in zip(*lines, strict=True)]
+        return [[at_recall(list(points), turn) for turn in range(TURNS)] for points in zip(*lines, strict=True)]
 
 
-def at_recall(points: list[Point]) -> Took:
+def at_recall(points: list[Point], turn: int) -> Took:
     """Infinite if no effort reaches RECALL."""
-    times = [point.took for point in points if point.recall >= RECALL]
+    times = [point.turns[turn] for point in points if point.recall >= RECALL]
     for low, high in pairwise(points):
         if low.recall < RECALL < high.recall:
-            times.append(Took(*(float(np.interp(RECALL, [low.recall, high.recall], pair)) for pair in zip(low.took, high.took, strict=True))))
+            pairs = zip(low.turns[turn], high.turns[turn], strict=True)
+            times.append(Took(*(float(np.interp(RECALL, [low.recall, high.recall], pair)) for pair in pairs)))
     return min(times, default=Took(np.inf, np.inf))
 
 
@@ -87,11 +88,19 @@ def head(*cells: str) -> None:
     print("|---" * (1 + " | ".join(cells).count("|")) + "|")
 
 
-def ratios(figures: dict[str, list[Took]], unit: str) -> None:
-    head(f"{unit}: elapsed; CPU", "pgvector", "Quorate", "ratio")
+def turn_ratios(theirs: Sequence[Took], ours: Sequence[Took]) -> str:
+    """Quorate's elapsed time over pgvector's, in each turn."""
+    return " ".join(f"{own.elapsed / other.elapsed:.3f}" for other, own in zip(theirs, ours, strict=True))
+
+
+def ratios(figures: dict[str, list[list[Took]]], unit: str) -> None:
+    """Each figure has the turns of pgvector and those of Quorate."""
+    head(f"{unit}: elapsed; CPU", "pgvector", "Quorate", "ratio", "turns")
     scale, places = (1e3, 2) if unit == "ms" else (1, 1)
-    for name, (theirs, ours) in figures.items():
-        line(name, theirs.shown(scale, places), ours.shown(scale, places), Took(ours.elapsed / theirs.elapsed, ours.cpu / theirs.cpu).shown(1, 2))
+    for name, turns in figures.items():
+        theirs, ours = map(medians, turns)
+        ratio = Took(ours.elapsed / theirs.elapsed, ours.cpu / theirs.cpu)
+        line(name, theirs.shown(scale, places), ours.shown(scale, places), ratio.shown(1, 2), turn_ratios(*turns))
 
 
 def create(bench: Bench, server: Server) -> None:
@@ -137,19 +146,19 @@ def by_topic(rows: np.ndarray) -> np.ndarray:
 
 def build(bench: Bench) -> None:
     servers, ids = [bench.pgvector, bench.quorate], np.arange(len(bench.rows))
-    ratios({"CREATE INDEX": [built(bench, server, bench.rows) for server in servers]}, "s")
+    ratios({"CREATE INDEX": [[built(bench, server, bench.rows)] for server in servers]}, "s")
     figures = {f"search at a recall of {RECALL}": Search(bench.queries, bench.rows, ids).curves("search", servers)}
     # The filter is independent of the vectors, and no index serves it.
     filtered = Search(bench.queries[:FILTERED_QUERIES], bench.rows[::100], ids[::100], "id % 100 = 0")
     bench.pgvector.run("SET hnsw.iterative_scan = relaxed_order", "SET hnsw.scan_mem_multiplier = 8")
     figures["with a filter that keeps 1 %"] = filtered.curves("with a filter that keeps 1 %", servers)
     exact = filtered.measure(servers, "enable_indexscan = off", "enable_seqscan = on")
-    ratios({**figures, "with that filter and no index": [point.took for point in exact]}, "ms")
+    ratios({**figures, "with that filter and no index": [point.turns for point in exact]}, "ms")
 
 
 def fill(bench: Bench) -> None:
     servers = [bench.pgvector, bench.quorate]
-    ratios({"filling an indexed table": [filled(bench, server, bench.rows) for server in servers]}, "s")
+    ratios({"filling an indexed table": [[filled(bench, server, bench.rows)] for server in servers]}, "s")
     times = Search(bench.queries, bench.rows, np.arange(len(bench.rows))).curves("search after filling", servers)
     ratios({f"search after filling, at a recall of {RECALL}": times}, "ms")
 
