@@ -1,16 +1,16 @@
-"""Draws speeds against the peers as an SVG: bars on a logarithmic axis, which start at the peer's speed."""
+"""Draws speeds against the peers as an SVG: bars on a logarithmic axis, which start at the peer's speed. A line shows the spread."""
 
 from html import escape
 from math import log2
 
-from figures import Comparison
+from figures import Comparison, ratio
 
-WIDTH, ROW, MARGIN = 860, 19, 34
+WIDTH, ROW, MARGIN = 940, 19, 34
 # The place of speed 1, and the length of a doubling.
 AXIS, DOUBLING = 600, 56
 # Bars end at a sixteenth, and at sixteen times.
 DOUBLINGS = 4
-FASTER, SLOWER = "#2166ac", "#c8502c"
+COLOURS = {"faster": "#4a90c8", "tie": "#aaa", "slower": "#dd7a55"}
 
 
 def place(speed: float) -> float:
@@ -22,11 +22,16 @@ def text(x: float, y: float, words: str, style: str = "") -> str:
 
 
 def bar(y: int, row: Comparison) -> list[str]:
-    end, is_faster = place(row.speed), row.speed >= 1
-    # The number stands on the empty side of the axis.
-    number = text(AXIS + (-6 if is_faster else 6), y, f"{row.speed:.2f}", f'text-anchor="{"end" if is_faster else "start"}"')
-    shape = f'<rect x="{min(AXIS, end):.0f}" y="{y - 11}" width="{max(abs(end - AXIS), 1):.0f}" height="13" fill="{FASTER if is_faster else SLOWER}"/>'
-    return [text(28, y, row.work), shape, number]
+    end, result = place(row.speed.median), row.speed.result
+    shapes = [
+        text(28, y, row.work),
+        f'<rect x="{min(AXIS, end):.0f}" y="{y - 11}" width="{max(abs(end - AXIS), 1):.0f}" height="13" fill="{COLOURS[result]}"/>',
+        text(place(2**DOUBLINGS) + 12, y, f"{ratio(row.speed.median)}, {result}"),
+    ]
+    if row.speed.spread:
+        least, greatest = map(place, row.speed.spread)
+        shapes.append(f'<line x1="{least:.0f}" x2="{greatest:.0f}" y1="{y - 4.5}" y2="{y - 4.5}" stroke="#222"/>')
+    return shapes
 
 
 def draw(groups: dict[str, list[Comparison]]) -> str:
@@ -35,10 +40,9 @@ def draw(groups: dict[str, list[Comparison]]) -> str:
         y += ROW + 6
         body.append(text(14, y, title, 'font-weight="bold"'))
         for row in rows:
-            if row.is_charted:
-                y += ROW
-                body += bar(y, row)
-    grid = [text(AXIS - 10, 20, "Quorate is slower", f'text-anchor="end" fill="{SLOWER}"'), text(AXIS + 10, 20, "Quorate is faster", f'fill="{FASTER}"')]
+            y += ROW
+            body += bar(y, row)
+    grid = [text(AXIS - 10, 20, "Quorate is slower", 'text-anchor="end"'), text(AXIS + 10, 20, "Quorate is faster")]
     for power in range(-DOUBLINGS, DOUBLINGS + 1):
         x = place(2.0**power)
         grid.append(f'<path d="M{x:.0f} {MARGIN + ROW}V{y + 8}" stroke="{"#ddd" if power else "#555"}"/>')

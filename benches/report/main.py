@@ -1,10 +1,10 @@
 #!/usr/bin/env -S python3 -B
-"""Writes the page of figures and its chart from a run of `.ci/release`.
+"""Writes the page of figures, its chart and README's figures from a run of `.ci/release`.
 
     benches/report/main.py target/proof docs
 
-The first folder has the logs. The second gets performance.svg, and performance.md, which is page.md with its tables filled in.
-All parts must have passed on one commit.
+The first folder has the logs, whose parts must all have passed on one commit. The second gets performance.svg, and performance.md,
+which is page.md with its figures filled in. If that folder is docs, README.md is updated in place. Any other folder gets a copy of it.
 """
 
 import sys
@@ -12,51 +12,73 @@ from pathlib import Path
 from string import Template
 
 import chart
-from figures import COMPARISONS, SINGLES, Comparison, Logs
+import clusters
+import memory
+import peers
+import readme
+import scaling
+from figures import TIE_FACTOR, Comparison, compared, duration
+from logs import Logs
 
 PAGE = Path(__file__).with_name("page.md")
+ROOT = Path(__file__).resolve().parents[2]
+
+# By the name of a table in the page: the peer, the title in the chart, and the reader of the rows.
+COMPARISONS = {
+    "transactions": ("PostgreSQL", "Transactions", peers.transactions),
+    "loading": ("PostgreSQL", "Loading", peers.loading),
+    "queries": ("PostgreSQL", "Queries", peers.queries),
+    "large_tables": ("PostgreSQL", "A million rows", peers.large_tables),
+    "beside_long_queries": ("PostgreSQL", "Overload", peers.beside_long_queries),
+    "vectors": ("pgvector", "Vectors", peers.vectors),
+    "embedded": ("SQLite", "Embedded", peers.embedded),
+}
+# The other tables and figures, by their names in the page.
+OTHERS = {
+    "query_results": peers.query_results,
+    "recall": peers.recall,
+    "scaling_processes": scaling.processes,
+    "scaling_simulated": scaling.simulated,
+    "scaling_growth": scaling.growth,
+    "memory_under_tpcc": memory.under_tpcc,
+    "outgrown": memory.outgrown,
+    "soak": memory.soak,
+    "sick": clusters.sick,
+    "failures": clusters.failures,
+    "overload": clusters.overload,
+    "overload_effects": clusters.overload_effects,
+    "changes": clusters.changes,
+    "replication": clusters.replication,
+}
 
 
-def table(*rows: tuple[str, ...]) -> str:
-    lines = [f"| {' | '.join(row)} |".replace("|  |", "| |") for row in rows]
-    return "\n".join([lines[0], "|---" * len(rows[0]) + "|", *lines[1:]])
+def sync_time(logs: Logs) -> str:
+    blocks, seconds = logs.numbers("machine", r"^#\+0 records out\n.* copied, # s")
+    return duration(seconds / blocks)
 
 
-def cells(row: Comparison) -> tuple[str, ...]:
-    spread = " ({:.2f} to {:.2f})".format(*row.spread) if row.spread else ""
-    return row.work, row.peers, row.ours, f"{row.speed:.2f}{spread}"
+def main(logs: Logs, target: Path, root: Path = ROOT) -> None:
+    figures = {name: read(logs) for name, read in OTHERS.items()}
+    groups: dict[str, list[Comparison]] = {}
+    for name, (peer, title, read_rows) in COMPARISONS.items():
+        rows = groups[f"{title}, against {peer}"] = list(read_rows(logs).values())
+        figures[name] = compared(peer, rows, "CPU") if name == "transactions" else compared(peer, rows)
+    (machine,) = logs.find("machine", "^machine: (.+)")
+    (sqlite,) = logs.find("embedded", r"SQLite (\S+)")
+    page = Template(PAGE.read_text()).substitute(
+        figures, machine=machine, commit=logs.commits["machine"], sync_time=sync_time(logs), sqlite=sqlite, tie_factor=TIE_FACTOR
+    )
+    new_readme = readme.with_block((root / "README.md").read_text(), readme.block(logs, machine))
 
-
-class Run(Logs):
-    """Logs that remember on which commits their parts have passed."""
-
-    def __init__(self, folder: Path) -> None:
-        super().__init__(folder)
-        self.versions: set[str] = set()
-
-    def text(self, part: str) -> str:
-        outcome, version, *_ = (self.folder / f"{part}.result").read_text().split("\t")
-        self.versions.add(version)
-        if outcome != "passed" or len(self.versions) > 1:
-            raise SystemExit(f"the part {part} has not passed on the commit of the others")
-        return super().text(part)
-
-
-def main(results: Path, target: Path) -> None:
-    run, blocks, groups = Run(results), {}, {}
-    for name, (peer, title, read) in COMPARISONS.items():
-        rows = groups[f"{title}, against {peer}"] = read(run)
-        blocks[name] = table(("", peer, "Quorate", "speed"), *map(cells, rows))
-    for name, read_singles in SINGLES.items():
-        blocks[name] = table(("", "Quorate"), *read_singles(run))
-    (machine,) = run.find("machine", "^machine: (.+)")
-    blocks["run"] = f"The run was of commit `{run.versions.pop()}`, on {machine}."
-    (target / "performance.md").write_text(Template(PAGE.read_text()).substitute(blocks))
+    # Nothing is written before all figures are found.
+    readme_folder = root if target.resolve() == root / "docs" else target
+    (target / "performance.md").write_text(page)
     (target / "performance.svg").write_text(chart.draw(groups))
-    print(f"the page and its chart are in {target}")
+    (readme_folder / "README.md").write_text(new_readme)
+    print(f"the page and its chart are in {target}, and README.md is in {readme_folder}")
 
 
 if __name__ == "__main__":
     if len(sys.argv) != 3:
         sys.exit(__doc__)
-    main(Path(sys.argv[1]), Path(sys.argv[2]))
+    main(Logs(Path(sys.argv[1])), Path(sys.argv[2]))

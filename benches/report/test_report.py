@@ -1,53 +1,149 @@
-"""Tests the reading of logs, the tables and the chart."""
+"""Tests the rule for ties, the reading of logs, the page, the chart and README's block."""
 
+import io
+import re
 import tempfile
 import unittest
+from contextlib import redirect_stdout
 from pathlib import Path
+from string import Template
 from xml.etree import ElementTree
 
 import chart
-import figures
-from main import Run, cells, table
+import main
+import readme
+from figures import Speed, times
+from logs import Logs
 
-QUERIES = """\
-{0}, ms                       rows     Quorate  PostgreSQL   ratio      Q wall     PG wall
-fast                            50        1.00        16.0    0.06        0.35        0.52  {1}
-slow                             1         400         100    4.00         238        35.9
-{0}, 2 queries: geometric mean 0.50, worst 4.0 (slow)
-"""
+_, *SECTIONS = re.split(r"^== (\S+)\n", Path(__file__).with_name("samples.txt").read_text(), flags=re.MULTILINE)
+SAMPLES = dict(zip(SECTIONS[::2], SECTIONS[1::2], strict=True))
+README = f"before\n{readme.BEGIN}\nold figures\n{readme.END}\nafter\n"
+
+
+class Ties(unittest.TestCase):
+    def test_a_spread_that_includes_one_is_a_tie(self) -> None:
+        self.assertEqual(str(Speed([1.5, 0.9, 1.6])), "1.50 (0.90 to 1.60), a tie")
+        self.assertEqual(Speed([1.02, 1.03, 1.04]).result, "faster")
+        self.assertEqual(Speed([0.96, 0.97, 0.99]).result, "slower")
+
+    def test_the_printed_spread_decides(self) -> None:
+        self.assertEqual(Speed([1.004, 1.2]).cells(), ("1.10", "1.00 to 1.20", "tie"))
+
+    def test_a_single_measurement_needs_a_margin(self) -> None:
+        self.assertEqual([Speed([speed]).result for speed in (0.76, 0.77, 1.3, 1.31)], ["slower", "tie", "tie", "faster"])
+
+    def test_less_time_is_more_speed(self) -> None:
+        self.assertEqual(times("work", 2, 0.5, [0.2, 0.25, 0.5]).cells(), ("work", "2.00 s", "500 ms", "4.00", "2.00 to 5.00", "faster"))
+
+    def test_the_chart_shows_results_and_spreads_and_keeps_bars_inside(self) -> None:
+        rows = [times("a <=> b", 2, 1), times("slow", 1, 1000), times("even", 2, 1, [0.25, 0.5, 2])]
+        drawn = ElementTree.fromstring(chart.draw({"group": rows}))
+        _, *bars = drawn.iterfind("{*}rect")
+        doubling, longest = chart.DOUBLING, chart.DOUBLINGS * chart.DOUBLING
+        spans = [(int(bar.attrib["x"]) - chart.AXIS, int(bar.attrib["width"])) for bar in bars]
+        self.assertEqual(spans, [(0, doubling), (-longest, longest), (0, doubling)])
+        self.assertEqual([bar.attrib["fill"] for bar in bars], [chart.COLOURS[result] for result in ("faster", "slower", "tie")])
+        (spread,) = drawn.iterfind("{*}line")
+        self.assertEqual([int(spread.attrib[end]) - chart.AXIS for end in ("x1", "x2")], [-doubling, 2 * doubling])
 
 
 class Report(unittest.TestCase):
     def setUp(self) -> None:
-        self.run_of_logs = Run(Path(self.enterContext(tempfile.TemporaryDirectory())))
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.proof, self.docs = self.root / "proof", self.root / "docs"
+        for folder in self.proof, self.docs:
+            folder.mkdir()
+        (self.root / "README.md").write_text(README)
+        for part, text in SAMPLES.items():
+            self.log(part, text)
 
-    def log(self, part: str, text: str, result: str = "passed\tone") -> Run:
-        (self.run_of_logs.folder / f"{part}.log").write_text(text)
-        (self.run_of_logs.folder / f"{part}.result").write_text(f"{result}\t1\t1\n")
-        return self.run_of_logs
+    def log(self, part: str, text: str, result: str = "passed\tone") -> None:
+        (self.proof / f"{part}.log").write_text(text)
+        (self.proof / f"{part}.result").write_text(f"{result}\t1\t1\n")
 
-    def test_a_rate_has_its_spread(self) -> None:
-        logs = self.log("tpcc", "single prepared   PostgreSQL   12384.0   Quorate   12288.0   ratio 0.96   turns 0.96 0.84 1.25\n")
-        shown = table(("", "PostgreSQL", "Quorate", "speed"), cells(logs.rates("TPC-C", "tpcc", "single prepared")))
-        self.assertEqual(shown, "| | PostgreSQL | Quorate | speed |\n|---|---|---|---|\n| TPC-C | 12,400 | 12,300 | 0.96 (0.84 to 1.25) |")
+    def write(self, target: Path) -> Logs:
+        logs = Logs(self.proof)
+        with redirect_stdout(io.StringIO()):
+            main.main(logs, target, self.root)
+        return logs
 
-    def test_less_time_is_more_speed_and_the_worst_query_is_named(self) -> None:
-        mean, worst, *_ = figures.queries(self.log("queries", QUERIES.format("web", "") + QUERIES.format("tpch", "")))
-        self.assertEqual(cells(mean)[1:], ("40.0 ms", "20.0 ms", "2.00"))
-        self.assertEqual(cells(worst), ("the worst of them, `slow`", "100 ms", "400 ms", "0.25"))
+    def assert_refused(self, reason: str) -> None:
+        with self.assertRaisesRegex(SystemExit, reason):
+            self.write(self.docs)
+        self.assertEqual(list(self.docs.iterdir()), [])
 
-    def test_no_figure_comes_from_a_doubtful_log(self) -> None:
-        with self.assertRaisesRegex(SystemExit, "no answer to compare"):
-            figures.queries(self.log("queries", QUERIES.format("web", "PostgreSQL: 57014")))
-        with self.assertRaisesRegex(SystemExit, "no line like"):
-            figures.large(self.log("large", "copy   2.0 s   1.5 s   0.75\n"))
+    def test_the_page_has_the_figures_of_the_logs(self) -> None:
+        self.write(self.docs)
+        lines = (self.docs / "performance.md").read_text().splitlines()
+        for row in (
+            "| TPC-C, one node | 12,400 | 5.20 ms | 12,300 | 4.40 ms | 0.96 | 0.84 to 1.25 | tie |",
+            "| `INSERT` of constants, CPU time for each row | 9.00 µs | 4.50 µs | 2.00 | 1.67 to 2.50 | faster |",
+            "| web shop, mean of 3 queries | 40.0 ms | 20.0 ms | 2.00 | none | faster |",
+            "| web shop, without the best, `fast` | 63.2 ms | 89.4 ms | 0.71 | none | slower |",
+            "| web shop, the worst, `slow` | 200 ms | 400 ms | 0.50 | none | slower |",
+            "| web shop | 1 | 1 | 1 |",
+            "| new orders a minute | 6,350 | 6,750 |",
+            "| new orders, plain tables | 9 | 1.20, a tie | 2.50 ms | 1.20 | 1.60 | 1.10 | not at rest | 5 |",
+            "| 100 | 80 % | 1.25 | 1.70 | 1.10 | 120 s |",
+            "| replicas on each node in the end | 236 to 245 |",
+            "| its link to one other node is cut | 1 s | 0.97 | 0 |",
+            "| it is stopped for 800 ms of every second | 7 s | 0.99 | 2 (40001), 1 (lost) |",
+            "| read by key | 6.00 µs | 6.08 µs | 1.00 | 0.89 to 1.11 | tie |",
+            "| new orders on one node beside a PostgreSQL subscriber, over those without it | 0.75 (0.70 to 0.80) |",
+        ):
+            self.assertIn(row, lines)
+
+    def test_the_page_shows_every_table(self) -> None:
+        self.assertLessEqual({*main.COMPARISONS, *main.OTHERS}, set(Template(main.PAGE.read_text()).get_identifiers()))
+
+    def test_a_missing_figure_is_an_error(self) -> None:
+        for part, text in SAMPLES.items():
+            with self.subTest(part):
+                self.log(part, "nothing\n")
+                self.assert_refused(f"the log of {part} has no line like")
+            self.log(part, text)
+        self.log("tpcc", SAMPLES["tpcc"].replace("single prepared, CPU", "other"))
+        self.assert_refused("no line like: .single prepared, CPU")
+
+    def test_a_query_without_an_answer_is_an_error(self) -> None:
+        self.log("queries", SAMPLES["queries"].replace("0.52\n", "0.52  PostgreSQL: 57014\n"))
+        self.assert_refused("no answer to compare")
+
+    def test_all_parts_must_have_passed_on_one_commit(self) -> None:
         for result in "FAILED\tone", "passed\ttwo":
-            with self.assertRaisesRegex(SystemExit, "has not passed"):
-                self.log("idle", "", result).text("idle")
+            self.log("idle", SAMPLES["idle"], result)
+            self.assert_refused("idle has not passed")
+        (self.proof / "idle.result").unlink()
+        self.assert_refused("idle has not run")
 
-    def test_bars_leave_the_axis_to_their_side_and_stay_in_the_chart(self) -> None:
-        rows = [figures.times("a <=> b", 2, 1), figures.times("slow", 1, 1000), figures.times("left out", 1, 1, is_charted=False)]
-        _, *bars = ElementTree.fromstring(chart.draw({"group": rows})).iterfind("{*}rect")
-        spans = [(int(bar.attrib["x"]) - chart.AXIS, int(bar.attrib["width"])) for bar in bars]
-        longest = chart.DOUBLINGS * chart.DOUBLING
-        self.assertEqual(spans, [(0, chart.DOUBLING), (-longest, longest)])
+    def test_only_the_block_of_the_readme_changes(self) -> None:
+        self.write(self.docs)
+        text = (self.root / "README.md").read_text()
+        self.assertRegex(text, rf"(?s)^before\n{readme.BEGIN}\n.*2 cores \(Sample\).*\n{readme.END}\nafter\n$")
+        self.assertNotIn("old figures", text)
+        self.assertIn("on one node, against PostgreSQL | 0.96 (0.84 to 1.25), a tie |", text)
+        self.assertIn("worst of 5 queries by CPU time, against PostgreSQL | 0.25 |", text)
+        self.assertIn("a sick node or a cut link | 10 s |", text)
+        self.write(self.docs)
+        self.assertEqual((self.root / "README.md").read_text(), text)
+
+    def test_a_readme_without_the_markers_is_an_error(self) -> None:
+        for marker in readme.BEGIN, readme.END:
+            (self.root / "README.md").write_text(README.replace(marker, ""))
+            self.assert_refused("README.md needs")
+
+    def test_a_run_of_the_release_leaves_the_source_alone(self) -> None:
+        self.write(self.proof)
+        self.assertEqual((self.root / "README.md").read_text(), README)
+        self.assertEqual(list(self.docs.iterdir()), [])
+        self.assertIn("2 cores (Sample)", (self.proof / "README.md").read_text())
+
+    def test_the_release_runs_the_parts_that_are_read_and_the_timed_ones_alone(self) -> None:
+        release = (main.ROOT / ".ci/release").read_text()
+        read = set(self.write(self.proof).commits)
+        (needs,) = re.findall(r"^part report '([^']+)'", release, re.MULTILINE)
+        self.assertEqual(set(needs.split()), read)
+        stages = re.split(r"^stage ", release, flags=re.MULTILINE)
+        alone = {part for stage in stages if stage.startswith("fixed 1\n") for part in re.findall(r"^part (\S+)", stage, re.MULTILINE)}
+        # The time of the simulator is virtual.
+        self.assertEqual(read - alone, {"capacity", "fifty-nodes"})

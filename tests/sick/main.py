@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Three real nodes under load, of which the leader of the oracle loses a link, hardly runs, gets a slow disk, or is killed.
 
     QUORATE=PATH tests/sick/main.py [CASE...]     all cases but `saturated` if none is named; a minute each

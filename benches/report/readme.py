@@ -1,0 +1,45 @@
+"""The block of figures in README.md."""
+
+import clusters
+import peers
+import scaling
+from figures import table
+from logs import Logs
+
+BEGIN, END = "<!-- figures: written by benches/report/main.py -->", "<!-- end of figures -->"
+
+
+def block(logs: Logs, machine: str) -> str:
+    transactions, queries, vectors, embedded = peers.transactions(logs), peers.queries(logs), peers.vectors(logs), peers.embedded(logs)
+    worst = min((queries[f"{suite} worst"] for suite in peers.SUITES), key=lambda row: row.speed.median)
+    count = sum(len(peers.query_times(logs, suite)) for suite in peers.SUITES)
+    speeds = [
+        ("TPC-C at SERIALIZABLE on one node, against PostgreSQL", transactions["single"]),
+        ("TPC-C on three nodes, against PostgreSQL with two standbys", transactions["replicated"]),
+        ("TPC-H's queries by CPU time, in the mean, against PostgreSQL", queries["tpch"]),
+        (f"Quorate's worst of {count} queries by CPU time, against PostgreSQL", worst),
+        ("a vector search at a recall of 0.95, against pgvector", vectors["search"]),
+        ("an embedded read by key, against SQLite", embedded["read by key"]),
+        ("an embedded update, against SQLite", embedded["update, inside one transaction"]),
+    ]
+    rows = [[f"speed of {work}", str(row.speed)] for work, row in speeds]
+    for workload, tables in ("partitioned", "partitioned tables"), ("plain", "plain tables"):
+        largest = scaling.results(logs, workload)[-1]
+        rows.append([f"capacity of {largest['nodes']} nodes against one, for new orders in {tables}", scaling.capacity(largest)])
+    slowest = max(clusters.recovery(logs, case).seconds for case in clusters.FAULTS)
+    rows.append(["median pause of clients when a leader is killed", f"{clusters.failover_pause(logs)[0]} s"])
+    rows.append(["longest recovery of the other nodes from a sick node or a cut link", f"{slowest} s"])
+    introduction = (
+        f"These figures were measured on one machine with {machine}.\n"
+        "A speed of 2 is twice as fast as the peer, and brackets hold the spread of repeated turns. Capacity is derived from the CPU time of the\n"
+        "busiest node, since all nodes share that machine. [Performance](docs/performance.md) has the method and all other figures."
+    )
+    return f"{introduction}\n\n{table(['', 'Quorate'], rows)}"
+
+
+def with_block(readme: str, figures: str) -> str:
+    before, _, rest = readme.partition(f"{BEGIN}\n")
+    _, end, after = rest.partition(END)
+    if not end:
+        raise SystemExit(f"README.md needs the line {BEGIN}, and after it {END}")
+    return f"{before}{BEGIN}\n\n{figures}\n\n{END}{after}"
